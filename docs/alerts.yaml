@@ -12,14 +12,6 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the data directory is a copy of another member's. Stop this node. To make a separate cluster from the copy, run `quoris recover --new-cluster`.
-      - alert: QuorisHistoryDiverged
-        expr: >-
-          quoris_condition{name="history-diverged"}
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: >-
-            {{ $labels.instance }}: nodes disagree on what was committed, because some run on restored or copied directories. Copy all data directories, and choose the side to keep. Empty the other nodes, after `quoris recover --new-cluster` if that side is no majority.
       - alert: QuorisFilesDamaged
         expr: >-
           quoris_condition{name="files-damaged"}
@@ -156,22 +148,6 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: a search index does not fit into memory, so its queries fail. Add memory or delete keys, and the build starts again. Or drop the index.
-      - alert: QuorisIndexCatalogDamaged
-        expr: >-
-          quoris_condition{name="index-catalog-damaged"}
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: >-
-            {{ $labels.instance }}: the definitions of the search indexes can't be read, so all queries fail. If other nodes can read them, upgrade or replace this node. Otherwise reset the definitions, as the manual of search describes.
-      - alert: QuorisIndexChangeWithdrawn
-        expr: >-
-          quoris_condition{name="index-change-withdrawn"}
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            {{ $labels.instance }}: an FT.ALTER was withdrawn in the last hour, because its fields did not fit. Add memory or delete keys, and send the command again.
       - alert: QuorisNewcomerWaiting
         expr: >-
           quoris_condition{name="newcomer-waiting"}
@@ -285,22 +261,6 @@ groups:
         annotations:
           summary: >-
             There is no leader, or some keys lack a primary or a majority. Start the missing nodes. If they are lost for good, use `CLUSTER REMOVE`, or `quoris recover` if there is no leader.
-      - alert: QuorisSecondCluster
-        expr: >-
-          max by (job) (quoris_condition{name="second-cluster"})
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: >-
-            A recovered cluster and members of its former cluster are both running. Stop the nodes of one cluster, and let them join the other with empty directories. To keep both, `CLUSTER REMOVE` the recovered node from the former one, and separate their seeds.
-      - alert: QuorisPossibleLoss
-        expr: >-
-          max by (job) (quoris_condition{name="possible-loss"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            Acknowledged writes may have been lost with most of their replicas. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
       - alert: QuorisHealBlocked
         expr: >-
           max by (job) (quoris_condition{name="heal-blocked"})
@@ -308,15 +268,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The replicas of a dead member can't be moved. Start the member again. If too few members or bytes remain, add a node, memory or disk space. If writes may be lost, only `CLUSTER REMOVE` with `FORCE` goes on without it.
-      - alert: QuorisRebalanceBlocked
-        expr: >-
-          max by (job) (quoris_condition{name="rebalance-blocked"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            A node lacks the memory or disk space for its replicas, or for the split. Give that node more, lower its `weight`, or delete data.
+            The replicas of a dead member can't be moved. Start the member again, or add a node.
       - alert: QuorisMemberDown
         expr: >-
           max by (job) (quoris_condition{name="member-down"})
@@ -484,14 +436,6 @@ groups:
         annotations:
           summary: >-
             A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
-      - alert: QuorisFollowerLacksIndexes
-        expr: >-
-          max by (job) (quoris_condition{name="follower-lacks-indexes"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            A standby runs a release without search, and lacks the indexes. Upgrade the standby. Then drop each index here, without `DD`, and create it again.
       - alert: QuorisSettingPending
         expr: >-
           max by (job) (quoris_condition{name="setting-pending"})
@@ -500,22 +444,6 @@ groups:
         annotations:
           summary: >-
             A declared setting is not in effect yet. Declare the same value on all nodes, or set it by command.
-      - alert: QuorisUserUndeclared
-        expr: >-
-          max by (job) (quoris_condition{name="user-undeclared"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            A user that was deleted from the configuration still exists. Run `ACL DELUSER name`, or `ACL SETUSER name` to keep it.
-      - alert: QuorisPasswordsDiffer
-        expr: >-
-          max by (job) (quoris_condition{name="passwords-differ"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            The members' passwords have differed for ten minutes. Give all nodes the same `requirepass`, and remove unknown members.
 
   - name: quoris-metrics
     rules:

@@ -120,7 +120,6 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
 
   void set_members(const std::vector<Member>& members) override;
   void set_seeds(const std::vector<HostPort>& seeds) override;
-  void set_vacant_seeds(const std::vector<HostPort>& seeds) override;
   void drop(PeerId peer) override;
   [[nodiscard]] SendResult send(NodeNumber to, LinkKind link, ByteChain& frame) override;
   [[nodiscard]] SendResult send(PeerId to, LinkKind link, ByteChain& frame) override;
@@ -195,7 +194,6 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
 
   struct Seed {
     HostPort address;
-    bool is_vacant = false;
     ConnectionPtr connection;  // until it is open and its peer's
     std::optional<PeerId> peer;
     Backoff backoff;
@@ -229,7 +227,6 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
 
   // bus_calls.cc: whom to call and when.
   void call_all();
-  void replace_seeds(const std::vector<HostPort>& seeds, bool are_vacant);
   void call(Seed& seed);
   void call(Peer& peer, LinkKind kind);
   void call_companions(Peer& peer);

@@ -75,9 +75,7 @@ void Bus::call(Seed& seed) {
   if (peer != nullptr && peer->link(LinkKind::control).out != nullptr) return;
   seed.peer.reset();
   seed.connection = make_connection(stranger_counters_);
-  seed.connection->call(
-      env_.transport,
-      {.address = seed.address, .identity = std::string(seed.is_vacant ? kNobodysIdentity : "")});
+  seed.connection->call(env_.transport, {.address = seed.address});
 }
 
 void Bus::call(Peer& peer, LinkKind kind) {

@@ -33,16 +33,6 @@ std::string_view why_no_answer(EndReason reason) {
   return "it does not speak the cluster protocol";
 }
 
-// A replacement causes these refusals until its predecessor is down, or is no longer a member.
-bool is_part_of_replacement(const Connection& connection, const LocalNode& local) {
-  const std::string_view peer_cluster = connection.handshake().peer_cluster_id();
-  const bool has_newcomer = local.cluster_id.empty() || peer_cluster.empty();
-  const Refusal reason = connection.notice().reason;
-  if (reason == Refusal::itself) return true;  // this node has its predecessor's address
-  if (reason == Refusal::name_taken) return has_newcomer;
-  return reason == Refusal::other_identity && (has_newcomer || peer_cluster == local.cluster_id);
-}
-
 // Of clocks that may read anything.
 int64_t difference(int64_t a, int64_t b) {
   return static_cast<int64_t>(static_cast<uint64_t>(a) - static_cast<uint64_t>(b));
@@ -129,13 +119,8 @@ void Bus::drop(PeerId id) {
   if (peer != nullptr && !peer->member) close_links(*peer, EndReason::dropped);
 }
 
-void Bus::set_seeds(const std::vector<HostPort>& seeds) { replace_seeds(seeds, false); }
-
-void Bus::set_vacant_seeds(const std::vector<HostPort>& seeds) { replace_seeds(seeds, true); }
-
-void Bus::replace_seeds(const std::vector<HostPort>& seeds, bool are_vacant) {
+void Bus::set_seeds(const std::vector<HostPort>& seeds) {
   std::erase_if(seeds_, [&](Seed& seed) {
-    if (seed.is_vacant != are_vacant) return false;
     if (std::ranges::find(seeds, seed.address) != seeds.end()) return false;
     if (seed.connection != nullptr) {
       // Its end finds no seed, so nothing is called again.
@@ -146,12 +131,8 @@ void Bus::replace_seeds(const std::vector<HostPort>& seeds, bool are_vacant) {
     return true;
   });
   for (const HostPort& address : seeds) {
-    const auto is_same = [&](const Seed& seed) {
-      return seed.address == address && seed.is_vacant == are_vacant;
-    };
-    if (std::ranges::any_of(seeds_, is_same)) continue;
+    if (std::ranges::find(seeds_, address, &Seed::address) != seeds_.end()) continue;
     seeds_.emplace_back().address = address;
-    seeds_.back().is_vacant = are_vacant;
   }
   call_all();
 }
@@ -303,7 +284,7 @@ void Bus::settle(Peer& peer, ConnectionPtr connection) {
   ConnectionPtr& place = connection->began_here() ? link.out : link.in;
   if (connection->began_here()) {
     for (Seed& seed : seeds_) {
-      if (seed.address == connection->target().address && !seed.is_vacant) seed.peer = peer.id;
+      if (seed.address == connection->target().address) seed.peer = peer.id;
     }
     if (place != nullptr && place->is_open()) {
       // Two seeds lead to the same node.
@@ -393,20 +374,15 @@ void Bus::report_refusal(const Connection& connection) {
                        .by_peer = connection.refused_by_peer(),
                        .proven = connection.refusal_is_proven(),
                        .began_here = connection.began_here()};
-  const bool is_routine = is_part_of_replacement(connection, local());
-  const std::string what = fmt::format("{} {} {} {}", is_routine, report.by_peer,
-                                       report.node.identity, report.notice.text);
-  if (expected_identity(report.notice) != kNobodysIdentity && may_log(what)) {
+  const std::string what =
+      fmt::format("{} {} {}", report.by_peer, report.node.identity, report.notice.text);
+  if (may_log(what)) {
     const std::string who = describe(report.node, connection.claimed_number(), report.address);
     const Refusal reason = report.notice.reason;
     // Both are part of a healthy start: a node is called before it has learned the members, and it
     // may be among its own seeds.
     if (reason == Refusal::not_ready || (reason == Refusal::itself && !connection.peer())) {
       env_.log.write(LogLevel::verbose, "No link with {} for now: {}", who,
-                     quote_for_display(report.notice.text));
-    } else if (is_routine) {
-      env_.log.write(LogLevel::notice,
-                     "No link with {} for now: {}. This is normal while a node is replaced", who,
                      quote_for_display(report.notice.text));
     } else {
       // The owner logs its own removal.
@@ -428,10 +404,9 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
         seeds_, [&](const Seed& each) { return each.connection.get() == &connection; });
     const bool is_told = reason == EndReason::refused || reason == EndReason::replaced ||
                          reason == EndReason::dropped;
-    // A restarted member also calls its seeds as peers, and they close one of the two connections.
-    const bool may_pass = reason == EndReason::unreachable || reason == EndReason::gone;
-    const bool is_noted = seed != seeds_.end() && !seed->is_vacant && !is_told &&
-                          (!may_pass || seed->backoff.attempts >= kQuietAttempts);
+    const bool is_noted =
+        seed != seeds_.end() && !is_told &&
+        (reason != EndReason::unreachable || seed->backoff.attempts >= kQuietAttempts);
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {
       env_.log.write(LogLevel::warning,

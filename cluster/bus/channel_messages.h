@@ -35,7 +35,7 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 12, .max = 14};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 12, .max = 13};
 
 // The versions of releases 0.1.0 to 0.3.0, which are refused.
 inline constexpr uint16_t kVersionOfFirstRelease = 9;
@@ -43,14 +43,14 @@ inline constexpr uint16_t kVersionOfSecondRelease = 10;
 inline constexpr uint16_t kVersionOfThirdRelease = 11;
 // The version of release 0.4.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfFourthRelease = 12;
-// The version of release 0.5.0.
+// The version of releases 0.5.0 and 0.6.0.
 inline constexpr uint16_t kVersionOfFifthRelease = 13;
 
 // Returns the first release whose newest protocol version this is.
 // REQUIRES: kVersionOfFirstRelease <= version <= kProtocolVersions.max.
 [[nodiscard]] constexpr std::string_view release_of_version(uint16_t version) {
   constexpr auto kReleases =
-      std::to_array<std::string_view>({"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"});
+      std::to_array<std::string_view>({"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"});
   static_assert(kVersionOfFirstRelease + kReleases.size() - 1 == kProtocolVersions.max);
   return kReleases.at(size_t{version} - kVersionOfFirstRelease);
 }
@@ -159,7 +159,6 @@ enum class Refusal : uint8_t {
   outdated,     // its directory lacks the member's last start
   forgotten,    // the cluster removed it without an operator, so it may rejoin
   name_in_use,  // the holder of its node id is connected
-  recovered,    // its cluster has been recovered under a new id
 };
 
 [[nodiscard]] std::string_view name_of(Refusal refusal);

@@ -74,7 +74,7 @@ std::string shown(std::string_view text) { return quote_for_display(text.substr(
 }  // namespace
 
 std::string_view name_of(Refusal refusal) {
-  constexpr std::array<std::string_view, 16> kNames{"unspecified",
+  constexpr std::array<std::string_view, 15> kNames{"unspecified",
                                                     "different cluster",
                                                     "incompatible version",
                                                     "cluster-secret mismatch",
@@ -88,8 +88,7 @@ std::string_view name_of(Refusal refusal) {
                                                     "not ready",
                                                     "outdated data directory",
                                                     "forgotten",
-                                                    "node id conflict",
-                                                    "recovered cluster"};
+                                                    "node id conflict"};
   return kNames.at(static_cast<size_t>(refusal));
 }
 

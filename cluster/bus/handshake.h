@@ -41,9 +41,6 @@ struct Notice {
   std::string text{};
 };
 
-// No node has this identity, so a call that expects it only shows that the caller exists.
-inline constexpr std::string_view kNobodysIdentity = "0000000000000000000000000000000000000000";
-
 // The identity that the refusing node expected. Empty unless the reason is other_identity.
 [[nodiscard]] std::string_view expected_identity(const Notice& notice);
 

@@ -61,8 +61,6 @@ class Links {
   virtual void set_members(const std::vector<Member>& members) = 0;
   // Replaces the seeds. A seed is called until it is connected, and again.
   virtual void set_seeds(const std::vector<HostPort>& seeds) = 0;
-  // Replaces the addresses that are called again and again, only to refuse whoever answers.
-  virtual void set_vacant_seeds(const std::vector<HostPort>& seeds) = 0;
   // Closes the links of a guest.
   virtual void drop(PeerId peer) = 0;
 

@@ -29,8 +29,6 @@ struct Self {
   std::optional<std::string> alternate_secret{};  // see bus::LocalNode; never stored
   NodeNumber number{0};  // 0 until the node runs as a member, even if `file` has a number
   std::string host{};    // where others reach this node; empty: not known yet
-  // The directory has started so often without its cluster that its tokens can't expose a copy.
-  bool has_outrun_tokens = false;
 
   [[nodiscard]] topology::Newcomer as_new_member() const;
   // Writes the node file durably.

@@ -10,11 +10,8 @@
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
 #include "cluster/control/identity/copy_check.h"
-#include "cluster/control/identity/directory_trust.h"
-#include "cluster/control/identity/fork_alarm.h"
 #include "cluster/control/identity/quarantine.h"
 #include "cluster/control/identity/rejoin_judge.h"
-#include "cluster/control/identity/roll_call.h"
 #include "cluster/control/identity/second_process.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/control/newcomer_wait.h"
@@ -66,8 +63,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       forming_(context_, peers_, status_, config.shares_data),
       bootstrap_(context_, self_, map_, links_, peers_, forming_, config),
       copy_check_(std::make_unique<CopyCheck>(context_, config.bind_host)),
-      roll_call_(std::make_unique<RollCall>(context_, links_, peers_, config.is_doubtful)),
-      fork_alarm_(std::make_unique<ForkAlarm>(context_)) {
+      outdated_(std::make_unique<OutdatedRefusals>()) {
   announcer_.set_host_identity(config.host);
   announcer_.set_declaration(config.declaration);
 }
@@ -97,7 +93,6 @@ void Control::make_member(raft::StoredState state) {
   raft_options.self = self_.number;
   raft_options.bytes_kept = std::min(raft_options.bytes_kept, options_.log_bytes_min / 2);
   raft_ = std::make_unique<raft::Raft>(raft_options, std::move(state), context_.env.rng, now_us());
-  raft_history_.open(context_, *raft_);
   gossip_ = std::make_unique<membership::Gossip>(
       membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
       context_.env.rng, time_.moment());
@@ -121,10 +116,7 @@ void Control::start() {
 }
 
 void Control::check_for_original(Transport& transport, std::function<void()> start_bus) {
-  copy_check_->run(transport, peers_.known_map(), [this, call = std::move(start_bus)] {
-    roll_call_->begin();
-    call();
-  });
+  copy_check_->run(transport, peers_.known_map(), std::move(start_bus));
 }
 
 Status Control::add_seed(const HostPort& seed) {
@@ -156,7 +148,6 @@ void Control::advance_bootstrap(const std::function<Bootstrap::Progress()>& step
 // --- events of the bus --------------------------------------------------------------------------
 
 std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
-  if (auto former = second_cluster_.refuse_former_member(peer)) return former;
   std::optional<bus::Notice> refusal = admission_.admit(peer);
   if (!refusal) bootstrap_.seeds().on_admitted(peer);
   return refusal;
@@ -177,17 +168,11 @@ void Control::on_refused(const bus::RefusalReport& report) {
     if (report.notice.reason == bus::Refusal::forgotten) {
       return restart(StartMode::Kind::forgotten, report.notice.text);
     }
-    if (report.notice.reason == bus::Refusal::outdated && !leases_.first_map() &&
-        !QUORIS_PLANTED("restore: one refusal is ignored")) {
+    if (report.notice.reason == bus::Refusal::outdated &&
+        outdated_->add(report.node.number, raft_->configuration(), now_us())) {
       return restart(StartMode::Kind::outdated, report.notice.text);
     }
   }
-  if (is_trusted) fork_alarm_->on_refused(report);
-  roll_call_->on_refused(report);
-  if (is_answer && second_cluster_.on_refused(report) && !leases_.first_map()) {
-    return restart(StartMode::Kind::diverged, report.notice.text);
-  }
-  peers_.on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
 
@@ -242,15 +227,11 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
 
 void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
   if (phase_ != Phase::member) return;
-  const membership::Member* const seen = gossip_->find(query.number);
-  const uint64_t down_us =
-      seen != nullptr && seen->is_down() ? context_.now_us() - seen->since_us : 0;
   const RejoinVerdict verdict = judge_rejoin(map_,
                                              {.number = self_.number,
                                               .leader = leader(),
                                               .has_lease = leases_.left_us() > 0,
-                                              .behind = status_.counts().behind,
-                                              .down_us = down_us},
+                                              .behind = status_.counts().behind},
                                              query);
   if (verdict.change) propose(*verdict.change, [](const ProposalResult& /*result*/) {});
   static_cast<void>(bus::Channel<ControlMessages>(links_).send(from.peer, verdict.answer));
@@ -270,8 +251,6 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     on_rejoin_query(from, message);
   } else if constexpr (std::same_as<Message, RejoinAnswer>) {
     if (is_quarantined()) quarantine_->on_answer(from, message);
-  } else if constexpr (std::same_as<Message, RollCallMessage>) {
-    if (raft_ != nullptr) roll_call_->on_message(peers_.number_of(from), message, *raft_);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -348,7 +327,6 @@ void Control::pump() {
 
 void Control::do_what_is_due() {
   const uint64_t now = now_us();
-  if (raft_ != nullptr) roll_call_->run(*raft_, leases_.first_map().has_value());
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
   if (phase_ == Phase::joining && joining_due_us() <= now) {
@@ -361,10 +339,8 @@ void Control::do_what_is_due() {
   }
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
-    leases_.renew(*raft_, announcer_.awaits_token());
+    leases_.renew(*raft_);
     forming_.count_listening_time();
-    fork_alarm_->run();
-    second_cluster_.expire();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();
@@ -382,8 +358,11 @@ void Control::do_what_is_due() {
 
 bool Control::take_raft_output() {
   if (raft_ == nullptr) return false;
-  if (const std::optional<StartMode> mode = RaftHistory::check(*raft_)) {
-    restart(mode->kind, mode->cause);
+  if (const LogIndex lost = raft_->lost_index(); lost != LogIndex{0} && phase_ != Phase::over) {
+    restart(StartMode::Kind::outdated, fmt::format("this node acknowledged Raft entries up to {}, "
+                                                   "but its data directory lacks them: files "
+                                                   "were lost, or restored from an older copy",
+                                                   raw(lost)));
     return false;
   }
   raft::Output output = raft_->take_output();
@@ -396,7 +375,6 @@ bool Control::take_raft_output() {
     }
   }
   if (output.restore == nullptr && output.committed.empty()) return true;
-  raft_history_.mark(*raft_);
   const topology::ClusterMap before = map_;
   if (output.restore != nullptr) fatal_if_failed(applier_.restore(*output.restore));
   for (const raft::LogEntry& entry : output.committed) {
@@ -688,7 +666,6 @@ void Control::fatal(std::string why) {
 
 void Control::restart(StartMode::Kind kind, const std::string& why) {
   if (phase_ == Phase::over) return;
-  mark_quarantine(context_, kind);
   next_start_ = StartMode{.kind = kind, .cause = why};
   fatal(why);
 }

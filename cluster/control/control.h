@@ -21,8 +21,6 @@
 #include "cluster/control/bootstrap/admission.h"
 #include "cluster/control/bootstrap/announcer.h"
 #include "cluster/control/bootstrap/bootstrap.h"
-#include "cluster/control/identity/raft_history.h"
-#include "cluster/control/identity/second_cluster.h"
 #include "cluster/control/leader/leader_loop.h"
 #include "cluster/control/leases/lease_keeper.h"
 #include "cluster/control/local_status.h"
@@ -37,9 +35,8 @@
 namespace quoris::control {
 
 class CopyCheck;
-class ForkAlarm;
+class OutdatedRefusals;
 class Quarantine;
-class RollCall;
 
 class Control final : private raft::StorageOwner {
  public:
@@ -99,8 +96,6 @@ class Control final : private raft::StorageOwner {
   // Returns 0 until the node has joined.
   [[nodiscard]] NodeNumber number() const { return self_.number; }
 
-  [[nodiscard]] const Self& self() const { return self_; }
-
   [[nodiscard]] BootNumber boot() const { return self_.file.boot; }
 
   [[nodiscard]] const std::string& program() const { return self_.program; }
@@ -119,8 +114,6 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] const std::optional<StartMode>& next_start() const { return next_start_; }
 
   [[nodiscard]] bool is_quarantined() const { return quarantine_ != nullptr; }
-
-  [[nodiscard]] bool has_outrun_tokens() const { return self_.has_outrun_tokens; }
 
   // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
@@ -164,8 +157,6 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const PeerDirectory& peers() const { return peers_; }
 
-  [[nodiscard]] const RollCall& roll_call() const { return *roll_call_; }
-
   [[nodiscard]] const Timekeeper& timekeeper() const { return time_; }
 
   [[nodiscard]] RaisedConditions& conditions() { return conditions_; }
@@ -198,9 +189,6 @@ class Control final : private raft::StorageOwner {
   // Proposes a map change to the current leader. `done` is called when the change is applied here,
   // refused or abandoned, but never from inside this call or during a breath.
   void propose(const topology::MapChange& change, ProposalDone done);
-
-  // Ends this run through on_fatal, and sets next_start().
-  void restart(StartMode::Kind kind, const std::string& why);
 
   // Adds an address to contact while joining. Fails if this node is already a member.
   [[nodiscard]] Status add_seed(const HostPort& seed);
@@ -257,6 +245,7 @@ class Control final : private raft::StorageOwner {
   void fatal(std::string why);
   void fatal_if_failed(const Status& status);
   void depart(std::string why);
+  void restart(StartMode::Kind kind, const std::string& why);
   void go_on_stopping();
 
   Options options_;
@@ -272,13 +261,11 @@ class Control final : private raft::StorageOwner {
 
   std::unique_ptr<raft::RaftStorage> storage_;
   std::unique_ptr<raft::Raft> raft_;
-  RaftHistory raft_history_;
   std::unique_ptr<membership::Gossip> gossip_;
 
   // Each part refers only to parts above it.
   PeerDirectory peers_{context_, links_};
   Timekeeper time_{context_};
-  SecondCluster second_cluster_{context_, peers_};
   Admission admission_{context_, links_, peers_, time_};
   LocalStatus status_{context_, time_};
   LeaseKeeper leases_{context_, peers_, time_, status_};
@@ -293,8 +280,7 @@ class Control final : private raft::StorageOwner {
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};
 
   std::unique_ptr<CopyCheck> copy_check_;
-  std::unique_ptr<RollCall> roll_call_;
-  std::unique_ptr<ForkAlarm> fork_alarm_;
+  std::unique_ptr<OutdatedRefusals> outdated_;
   std::unique_ptr<Quarantine> quarantine_;  // if set, it runs instead of bootstrap_
   std::optional<StartMode> next_start_;
 

@@ -144,8 +144,6 @@ void log_leader(const Context& context, NodeNumber leader, Term term) {
 
 void log_gossip_event(const Context& context, const membership::Event& event) {
   using membership::EventKind;
-  // Restarts, of this node or of a peer, cause a few. Each refutation raises the incarnation.
-  constexpr Incarnation kRoutineSuspicions{3};
   const std::string name = name_for_log(context.map, event.member);
   switch (event.kind) {
     case EventKind::seems_down:
@@ -156,8 +154,8 @@ void log_gossip_event(const Context& context, const membership::Event& event) {
       break;
     case EventKind::accused:
       context.log.write(
-          event.incarnation > kRoutineSuspicions ? LogLevel::notice : LogLevel::verbose,
-          "gossip: another node has missed this node's answers, so this node is announcing "
+          LogLevel::notice,
+          "gossip: another node wrongly suspected this node of being down; this node is announcing "
           "that it is alive. If this repeats, check this node's load and network");
       break;
     case EventKind::suspected:

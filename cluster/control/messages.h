@@ -138,17 +138,6 @@ struct RejoinAnswer {
       kFields{};
 };
 
-// The sender's last committed Raft entry (identity/roll_call.h). Needs Feature::safe_healing.
-struct RollCallMessage {
-  LogIndex index{0};
-  Term term{0};
-  bool wants_answer = false;
-
-  static constexpr FieldList<&RollCallMessage::index, &RollCallMessage::term,
-                             &RollCallMessage::wants_answer>
-      kFields{};
-};
-
 using ControlMessages = bus::MessageTable<
     // membership
     bus::Row<"PING", 10, bus::LinkKind::control, membership::Ping>,
@@ -177,7 +166,6 @@ using ControlMessages = bus::MessageTable<
     bus::Row<"SEED-QUERY", 46, bus::LinkKind::control, SeedQuery>,
     bus::Row<"SEED-ANSWER", 47, bus::LinkKind::control, SeedAnswer>,
     bus::Row<"REJOIN-QUERY", 48, bus::LinkKind::control, RejoinQuery>,
-    bus::Row<"REJOIN-ANSWER", 49, bus::LinkKind::control, RejoinAnswer>,
-    bus::Row<"ROLL-CALL", 50, bus::LinkKind::control, RollCallMessage>>;
+    bus::Row<"REJOIN-ANSWER", 49, bus::LinkKind::control, RejoinAnswer>>;
 
 }  // namespace quoris::control

@@ -67,7 +67,6 @@ void PeerDirectory::update_bus() {
   topology::keep_members(moved_, known_map());
   if (members.size() > 1) is_alone_with_seeds_ = false;
   links_.set_seeds(context_.phase == Phase::joining ? self.file.contacts : seeds_);
-  links_.set_vacant_seeds(vacant_seeds_.update(known_map()));
 }
 
 // --- uncommitted members ------------------------------------------------------------------------

@@ -18,7 +18,6 @@
 
 #include "base/planted.h"
 #include "cluster/bus/channel.h"
-#include "cluster/control/bootstrap/vacant_seeds.h"
 #include "cluster/control/context.h"
 #include "cluster/control/health/health_messages.h"
 #include "cluster/control/messages.h"
@@ -97,7 +96,7 @@ class PeerDirectory {
   void note_address(const topology::Member& member, const bus::NodeFacts& facts,
                     const std::string& reached);
 
-  // True once after note_address() or on_refused() has changed the addresses to call.
+  // True once after note_address() has changed an address.
   [[nodiscard]] bool take_moved() { return std::exchange(has_moved_, false); }
 
   [[nodiscard]] bool knows_moved() const { return !moved_.empty(); }
@@ -110,12 +109,6 @@ class PeerDirectory {
   // Called when a leader is known. Forgets the seeds unless this node is the only member, and
   // returns true if it forgot any.
   [[nodiscard]] bool stop_calling_seeds();
-
-  void watch_seeds(const std::vector<HostPort>& seeds) { vacant_seeds_.configure(seeds); }
-
-  void on_refused(const bus::RefusalReport& report) {
-    if (vacant_seeds_.on_refused(known_map(), report)) has_moved_ = true;
-  }
 
   // This node was started with seeds, although it is the only member of its own cluster.
   [[nodiscard]] bool is_alone_with_seeds() const { return is_alone_with_seeds_; }
@@ -135,7 +128,6 @@ class PeerDirectory {
   std::map<NodeNumber, HostPort> moved_;
   bool has_moved_ = false;
   std::vector<HostPort> seeds_;
-  VacantSeeds vacant_seeds_;
   bool is_alone_with_seeds_ = false;
 };
 

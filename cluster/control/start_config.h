@@ -16,7 +16,7 @@ namespace quoris::control {
 
 // How a node starts. It restarts within its process to enter and leave quarantine.
 struct StartMode {
-  enum class Kind : uint8_t { normal, damaged, outdated, forgotten, diverged };
+  enum class Kind : uint8_t { normal, damaged, outdated, forgotten };
 
   Kind kind = Kind::normal;
   std::string cause{};  // for the log
@@ -56,7 +56,6 @@ struct StartConfig {
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
   uint64_t token = 0;  // unique to this start (topology/starts.h); 0 acts like an older release
   StartMode mode{};
-  bool is_doubtful = false;  // see is_doubtful_directory()
 };
 
 }  // namespace quoris::control

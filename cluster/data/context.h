@@ -15,7 +15,6 @@
 #include "base/tally.h"
 #include "base/vector_queue.h"
 #include "cluster/data/coordinator/answer_queue.h"
-#include "cluster/data/primary/loss_recorder.h"
 #include "cluster/data/primary/read_rounds.h"
 #include "cluster/data/replica/incoming_memory.h"
 #include "cluster/data/replica/log_progress.h"
@@ -266,8 +265,6 @@ class Context {
 
   [[nodiscard]] const TransferWatch& transfers() const { return transfers_; }
 
-  [[nodiscard]] LossRecorder& losses() { return losses_; }
-
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
   [[nodiscard]] RecentChanges& recent_changes() { return recent_changes_; }
@@ -324,7 +321,6 @@ class Context {
   Peers peers_{parts_};
   BusyWatch busy_{parts_, map_, peers_};
   TransferWatch transfers_{parts_, map_, peers_, busy_};
-  LossRecorder losses_{parts_, map_};
   ReadRounds rounds_;
   RecentChanges recent_changes_;
   std::vector<NodeNumber> readers_;

@@ -194,7 +194,6 @@ void Replicator::open() {
   context_.refresh_lease();
   if (context_.is_open()) return;
   context_.open();
-  commit_guard_.open();
   for (uint16_t i = 0; i < count(); ++i) {
     partitions_[i]->open();
     context_.touched().add(PartitionIndex{i});
@@ -270,8 +269,6 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Acknowledgements>) {
     return on_acknowledgements(from, message);
-  } else if constexpr (std::is_same_v<Message, CommitPositions>) {
-    return commit_guard_.on_positions(message);
   } else if constexpr (std::is_same_v<Message, Cancellation>) {
     if (raw(message.partition) > count() || !std::ranges::is_sorted(message.ids)) return false;
     admission_.cancel(from, message);
@@ -311,11 +308,6 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else {
     const PartitionIndex partition = message.where.partition;
     if (raw(partition) >= count()) return false;
-    if constexpr (std::is_same_v<Message, LeafValues>)
-      context_.peers().at(from).resync_bytes += message.batch.size();
-    if constexpr (std::is_same_v<Message, InSync>) {
-      if (!commit_guard_.admits(message)) return true;
-    }
     at(partition).on_item(from, item);
     context_.touched().add(partition);
   }
@@ -512,9 +504,7 @@ void Replicator::tick() {
                                     std::ranges::any_of(partitions_, [](const auto& one) {
                                       return one->replica().may_shrink();
                                     }));
-  commit_guard_.tick();
   context_.peers().tick();
-  context_.losses().tick();
   hint_delivery_.tick();
   batched_reads_.tick();
   sequencer_.tick();

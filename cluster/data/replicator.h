@@ -24,7 +24,6 @@
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/remote_eviction.h"
-#include "cluster/data/replica/commit_guard.h"
 #include "cluster/data/resync/scrub.h"
 #include "cluster/data/transactions/sequencer.h"
 #include "cluster/data/transport/prefetcher.h"
@@ -261,7 +260,6 @@ class Replicator final : public store::BatchListener {
   Forwarder forwarder_{context_, admission_, invalidations_, order_};
   Coordinator coordinator_{forwarder_, member::sequencer_of(context_.capacity())};
   Scrub scrub_{context_, partitions_};
-  CommitGuard commit_guard_{context_, partitions_};
   AccessSync access_sync_;
   LocalReads local_reads_{context_, partitions_, order_, coordinator_, access_sync_};
   LocalRuns local_runs_{context_, partitions_, admission_, order_, coordinator_, access_sync_};

@@ -58,9 +58,8 @@ struct NodeMemory {
 };
 
 struct ReplicatorParts {
-  std::function<uint64_t()> now_us;  // returns the time of the monotonic clock
-  std::function<int64_t()> now_ms;   // the cluster time
-  std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };  // this thread's CPU time
+  std::function<uint64_t()> now_us;          // returns the time of the monotonic clock
+  std::function<int64_t()> now_ms;           // the cluster time
   std::function<uint64_t()> lease_until_us;  // returns the lease's end; 0 if there is no lease
   // Called when all new replicas of a move are in sync. It is called only once per epoch, so the
   // callee must retry until the Raft leader has the report. It must not call on_map().
@@ -68,8 +67,6 @@ struct ReplicatorParts {
   // Called when the partition has no pending request and can get another primary. The callee must
   // retry until the Raft leader has the report, and must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
-  // Called when a resync was refused because it lacks committed changes. The node must stop.
-  std::function<void(const std::string& why)> report_divergence = {};
   // Pins need the next two. A proposal is made once, and its outcome shows in the map.
   std::function<void(const topology::ReplaceSetting&)> propose_setting = {};
   std::function<std::optional<NodeMemory>(NodeNumber)> memory_of = {};  // as last reported

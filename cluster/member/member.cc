@@ -6,7 +6,6 @@
 #include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
-#include "cluster/control/identity/set_aside.h"
 #include "cluster/member/gossiped_load.h"
 #include "cluster/member/switchboard.h"
 #include "cluster/topology/split_changes.h"
@@ -211,10 +210,6 @@ void Member::set_slots_ports(const topology::SlotsPorts& ports) {
   control_->announcer().set_slots_ports(ports);
 }
 
-void Member::set_declaration(const std::vector<topology::Setting>& declaration) {
-  control().announcer().set_declaration(declaration);
-}
-
 void Member::set_slots_mode(bool has_mode) { control_->announcer().set_slots_mode(has_mode); }
 
 RaisedConditions& Member::conditions() { return control_->conditions(); }
@@ -243,19 +238,6 @@ bool Member::is_raft_disk_failing() const {
 void Member::set_keys(uint64_t keys) { control_->status().counts().keys = keys; }
 
 void Member::set_load(const NodeLoad& load) { control_->set_load(gossiped_load::encode(load)); }
-
-void Member::report_room(std::optional<topology::RoomReport> room) {
-  control_->monitor().set_room(std::move(room));
-}
-
-void Member::delete_set_aside(Disk& disk, Log& log) {
-  const control::Self& self = control_->self();
-  if (self.file.rejoined_at_s == 0 || !control::delete_set_aside(disk, self.directory)) return;
-  log.write(
-      LogLevel::notice,
-      "cluster: deleting the files in {}, because the disk is short and all replicas are in sync",
-      control::kSetAsideName);
-}
 
 void Member::set_draining(bool is_draining) {
   control_->status().set_flag(membership::Notes::kDraining, is_draining);

@@ -33,7 +33,6 @@
 #include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/features.h"
-#include "cluster/topology/room_report.h"
 
 namespace quoris::bus {
 class Bus;
@@ -198,10 +197,6 @@ class Member final : public TurnHandler {
   void set_keys(uint64_t keys);
   // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const NodeLoad& load);
-  // Sets the sizes and limits by which the leader checks moves.
-  void report_room(std::optional<topology::RoomReport> room);
-  // Deletes the files from before this node's last rejoin, in the background.
-  void delete_set_aside(Disk& disk, Log& log);
 
   // Tell the Raft leader that this node is about to stop, and that its policy may evict any key.
   void set_draining(bool is_draining);
@@ -230,8 +225,6 @@ class Member final : public TurnHandler {
   void set_slots_ports(const topology::SlotsPorts& ports);
   // Announces whether this node has `cluster-client-mode slots`, which makes a split due.
   void set_slots_mode(bool has_mode);
-  // Replaces StartConfig::declaration.
-  void set_declaration(const std::vector<topology::Setting>& declaration);
 
   [[nodiscard]] const topology::SlotsPorts& slots_ports() const { return slots_ports_; }
 

@@ -47,6 +47,11 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   found.is_forgotten = report.log.follows_repair || !state_scanner_.has_states();
   found.is_truncated = may_lack_epochs || lost_power || may_lack_tail;
   found.was_unlogged = was_unlogged;
+  if (!may_lack_epochs) return found;
+  for (data::ReplicaState& state : found.replica_states) {
+    if (state.is_complete()) state.completeness = data::Completeness::truncated;
+    state.claim = data::kMaxPosition;
+  }
   return found;
 }
 

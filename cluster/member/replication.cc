@@ -10,7 +10,6 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
-#include "cluster/control/control.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
@@ -129,7 +128,6 @@ void Replication::begin(const Loaded& loaded) {
     found.is_forgotten = !is_sure && topology::start_count(parts_.member.boot()) > 1;
   } else if (recovery_ != nullptr) {
     found = recovery_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
-    if (parts_.member.control().has_outrun_tokens()) found.is_truncated = true;
   }
   recovery_.reset();
   const bool skips_states =
@@ -145,7 +143,6 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
       data::Replicator::Parts{
           .now_us = [this] { return parts_.env.clock.monotonic_ns() / kNsPerUs; },
           .now_ms = [this] { return data_time_ms(parts_.member.time_us()); },
-          .cpu_ns = [this] { return parts_.env.clock.thread_cpu_ns(); },
           .lease_until_us = [this] { return lease_until_us(); },
           .report_move =
               [this](PartitionIndex partition, Epoch epoch) {
@@ -158,8 +155,6 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
                 }
                 has_events_ = true;
               },
-          .report_divergence = std::bind_front(&control::Control::restart, &parts_.member.control(),
-                                               control::StartMode::Kind::diverged),
           .propose_setting = std::bind_front(&propose_once, std::ref(parts_.member)),
           .memory_of = std::bind_front(&reported_memory, std::cref(parts_.member)),
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },
@@ -228,12 +223,6 @@ bool Replication::is_led_here(PartitionIndex partition) const {
 
 bool Replication::is_handing_over(PartitionIndex partition) const {
   return replicator_->partition(partition).leadership().is_handing_over();
-}
-
-bool Replication::may_maintain(PartitionIndex partition) const {
-  return is_led_here(partition) &&
-         (!is_handing_over(partition) ||
-          QUORIS_PLANTED("member: background changes continue during a handover"));
 }
 
 bool Replication::supports(topology::Feature feature) const {

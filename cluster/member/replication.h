@@ -132,9 +132,6 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
   // Returns true while this primary holds requests back for its successor. REQUIRES: is_led_here().
   [[nodiscard]] bool is_handing_over(PartitionIndex partition) const;
-  // Returns true if background work may change the partition here. The next primary may miss a
-  // change made during a handover, and this node would then need a Merkle resync.
-  [[nodiscard]] bool may_maintain(PartitionIndex partition) const;
 
   // Like topology::supports() for the current map, but usually in constant time.
   [[nodiscard]] bool supports(topology::Feature feature) const;

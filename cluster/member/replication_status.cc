@@ -15,7 +15,6 @@ LocalReplica Replication::replica(PartitionIndex partition) const {
           .is_led = here.is_led_here(),
           .is_complete = here.replica().state().is_complete(),
           .is_in_sync = here.replica().is_in_sync(),
-          .received_share = here.replica().received_share(),
           .position = here.replica().state().position};
 }
 

@@ -130,7 +130,6 @@ struct LocalReplica {
   bool is_led = false;               // this node is the primary
   bool is_complete = false;          // the replica lacks at most the latest changes
   bool is_in_sync = false;
-  double received_share = 0;  // of the primary's data
   Position position;
 };
 

@@ -9,10 +9,6 @@ namespace quoris::raft {
 // A leader is quiet for as long as it is one: check-quorum sees to it that this ends.
 bool Raft::is_quiet() const { return role_ == Role::leader || now_us_ < quiet_until_us_; }
 
-bool Raft::reaches_vote_floor(LogIndex index, Term term) const {
-  return std::pair(term, index) >= std::pair(vote_floor_.term, vote_floor_.index);
-}
-
 void Raft::restart_election_timer() {
   election_at_us_ =
       now_us_ + options_.election_timeout_us + rng_.below(options_.election_timeout_us);
@@ -45,11 +41,10 @@ void Raft::wait_for_leader() {
 void Raft::begin_pre_vote() {
   wait_for_leader();
   if (!configuration().is_voter(options_.self)) return;
-  // Asking again costs nothing, and others fall silent about a dead leader a little later than we.
-  election_at_us_ = now_us_ + options_.heartbeat_us + rng_.below(options_.heartbeat_us);
-  if (!reaches_vote_floor(last_index(), log_.last_term())) return;
   role_ = Role::pre_candidate;
   votes_[options_.self] = true;
+  // Asking again costs nothing, and others fall silent about a dead leader a little later than we.
+  election_at_us_ = now_us_ + options_.heartbeat_us + rng_.below(options_.heartbeat_us);
   ask_for_votes(next(term()), true, false);
   count_votes();
 }
@@ -57,7 +52,7 @@ void Raft::begin_pre_vote() {
 void Raft::campaign(bool is_transfer) {
   QUORIS_ASSERT(configuration().is_voter(options_.self));
   if (!is_transfer) act_from_us_ = 0;
-  set_hard_state(Term{raw(term()) + (is_transfer ? 1 : term_step_)}, options_.self);
+  set_hard_state(next(term()), options_.self);
   role_ = Role::candidate;
   leader_ = kNobody;
   votes_.clear();  // our own counts once it is durable
@@ -123,8 +118,7 @@ void Raft::on_message(NodeNumber from, const VoteRequest& request) {
   if (!request.is_pre_vote && request.term > this->term()) {
     become_follower(request.term, kNobody);
   }
-  bool is_granted = log_.is_covered_by(request.last_index, request.last_term) &&
-                    reaches_vote_floor(request.last_index, request.last_term);
+  bool is_granted = log_.is_covered_by(request.last_index, request.last_term);
   if (request.is_pre_vote) {
     is_granted = is_granted && request.term > term();
     if (QUORIS_PLANTED("raft: a pre-vote is never granted")) is_granted = false;

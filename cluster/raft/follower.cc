@@ -51,10 +51,6 @@ void Raft::on_message(NodeNumber from, const Heartbeat& heartbeat) {
 
 void Raft::commit_to(LogIndex index) { commit_ = std::max(commit_, index); }
 
-void Raft::recall_committed(LogBase entry) {
-  if (log_.term_at(entry.index) == entry.term) commit_to(entry.index);
-}
-
 // --- entries ------------------------------------------------------------------------------------
 
 void Raft::on_message(NodeNumber from, const Append& append) {
@@ -65,12 +61,9 @@ void Raft::on_message(NodeNumber from, const Append& append) {
     return;
   }
   if (!hear_leader(from, append.term)) return;
-  if (contradicts_committed(append)) {
-    is_contradicted_ = true;
-    return;
-  }
-  if (append.previous_index >= commit_ &&
-      log_.term_at(append.previous_index) != append.previous_term) {
+  if (append.previous_index < commit_) {
+    if (contradicts_committed(append)) return;
+  } else if (log_.term_at(append.previous_index) != append.previous_term) {
     return refuse(append);
   }
   take_entries(append);
@@ -78,13 +71,10 @@ void Raft::on_message(NodeNumber from, const Append& append) {
 
 // A leader has all that is committed (section 3.6.3): one who says otherwise is none.
 bool Raft::contradicts_committed(const Append& append) const {
-  const auto differs = [this](LogIndex index, Term term) {
-    return index <= commit_ && log_.term_at(index).value_or(term) != term;
-  };
-  return differs(append.previous_index, append.previous_term) ||
-         std::ranges::any_of(append.entries, [&](const LogEntry& entry) {
-           return differs(entry.index, entry.term);
-         });
+  return std::ranges::any_of(append.entries, [this](const LogEntry& entry) {
+    if (entry.index < log_.base().index || entry.index > commit_) return false;
+    return log_.term_at(entry.index) != entry.term;
+  });
 }
 
 void Raft::refuse(const Append& append) {

@@ -120,11 +120,6 @@ void Raft::persist_all() {
   log_restarts_ = true;
 }
 
-LogBase Raft::committed_entry() const {
-  const LogIndex index = std::min(commit_, durable_);
-  return {.index = index, .term = log_.term_at(index).value_or(Term{0})};
-}
-
 bool Raft::has_commit_to_note() const {
   return role_ != Role::stopped && std::min(commit_, durable_) > hard_state_.commit;
 }

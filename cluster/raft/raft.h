@@ -146,15 +146,6 @@ class Raft {
   [[nodiscard]] Result<Done, Refusal> hand_over(uint64_t now_us, NodeNumber target);
   // `data` is the state after `index`: the log up to there may go. Refused: senseless, too_large.
   [[nodiscard]] Result<Done, Refusal> compact(LogIndex index, std::string data);
-
-  // This node votes only for logs that reach `floor`, its own included.
-  void set_vote_floor(LogBase floor) { vote_floor_ = floor; }
-
-  // A campaign raises the term by `step`, unless the leader has asked for it.
-  void set_term_step(uint64_t step) { term_step_ = step; }
-
-  // Takes an earlier process's committed_entry(). Ignored if the log lacks that entry.
-  void recall_committed(LogBase entry);
   // Makes the next output persist hard state, snapshot and log in full.
   void persist_all();
 
@@ -183,9 +174,6 @@ class Raft {
 
   [[nodiscard]] LogIndex commit_index() const { return commit_; }
 
-  // The last entry that is committed and durable here.
-  [[nodiscard]] LogBase committed_entry() const;
-
   [[nodiscard]] LogIndex applied_index() const { return applied_; }
 
   [[nodiscard]] LogIndex last_index() const { return log_.last_index(); }
@@ -200,9 +188,6 @@ class Raft {
   // Up to here this node had acknowledged entries that its log doesn't hold any more: its files are
   // an older copy, or some were lost. Its word can't be trusted, so it has stopped. 0: all is well.
   [[nodiscard]] LogIndex lost_index() const { return lost_; }
-
-  // A leader has had another entry at an index that is committed here: the log has forked.
-  [[nodiscard]] bool is_contradicted() const { return is_contradicted_; }
 
   // 0: none.
   [[nodiscard]] uint64_t lease_until_us() const;
@@ -265,7 +250,6 @@ class Raft {
 
   // election.cc
   [[nodiscard]] bool is_quiet() const;
-  [[nodiscard]] bool reaches_vote_floor(LogIndex index, Term term) const;
   void restart_election_timer();
   void become_follower(Term term, NodeNumber leader);
   void wait_for_leader();
@@ -325,14 +309,11 @@ class Raft {
   LogIndex verified_{0};  // up to here the log is known to be that of the term's leader
   LogIndex acked_{0};     // durable, as last said to the term's leader
   LogIndex lost_{0};
-  bool is_contradicted_ = false;
   uint32_t lost_rounds_ = 0;  // heartbeats in a row that said so
 
   bool disk_fails_ = false;
   uint64_t quiet_until_us_ = 0;
   uint64_t election_at_us_ = 0;
-  LogBase vote_floor_;
-  uint64_t term_step_ = 1;
   std::map<NodeNumber, bool> votes_;  // in the running election, pre-vote or not
 
   // Used while this node leads.

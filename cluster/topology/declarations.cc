@@ -10,7 +10,6 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/features.h"
-#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split_policy.h"
 
 namespace quoris::topology {
@@ -55,25 +54,6 @@ bool would_prevent_split(const ClusterMap& map, const Setting& declared) {
          factor >= std::ranges::count(map.members, false, &Member::departs);
 }
 
-// A name that was passed on repeatedly has several former holders. Returns the last one.
-const Member* last_namesake(const ClusterMap& map, const Member& joiner) {
-  const Member* last = nullptr;
-  for (const Member& member : map.members) {
-    if (successor_of(map, member) != &joiner) continue;
-    if (last == nullptr || member.changed > last->changed) last = &member;
-  }
-  return last;
-}
-
-// Stands in for the declaration of a member that has announced none.
-Declaration placement_given_at_join(const Member& member) {
-  Declaration given;
-  if (!member.rack.empty()) given.push_back({.name = "rack", .value = member.rack});
-  if (member.weight != 1)
-    given.push_back({.name = "weight", .value = fmt::to_string(member.weight)});
-  return given;
-}
-
 }  // namespace
 
 const std::string* declared_value(const Declaration& declaration, std::string_view name) {
@@ -107,15 +87,6 @@ std::optional<Adopted> adopted_in(const ClusterMap& map) {
   return decode_fields<Adopted>(*encoded);
 }
 
-std::optional<MapChange> record_adopted(const ClusterMap& map, const Adopted& next) {
-  std::string encoded = encode_fields(next);
-  if (encoded.size() > kSettingValueMax) return std::nullopt;
-  const std::string* const present = map.find_setting(kAdoptedSetting);
-  return ReplaceSetting{.name = std::string(kAdoptedSetting),
-                        .seen = present != nullptr ? std::optional(*present) : std::nullopt,
-                        .value = std::move(encoded)};
-}
-
 Declaration adopted_placement(const ClusterMap& map, const Member& member) {
   return read_owned(map, kAdoptedFor, member)
       .value_or(Declaration{{.name = "rack", .value = member.rack},
@@ -124,32 +95,6 @@ Declaration adopted_placement(const ClusterMap& map, const Member& member) {
 
 SetSetting record_placement(const Member& member, const Declaration& placement) {
   return write_owned(kAdoptedFor, member, placement);
-}
-
-std::vector<MapChange> inherit_placement(const ClusterMap& map, const Member& joiner) {
-  std::vector<MapChange> changes;
-  const Member* const former = last_namesake(map, joiner);
-  if (former == nullptr || QUORIS_PLANTED("declared: a namesake inherits no rack")) return changes;
-  const Declaration declared =
-      declaration_of(map, joiner).value_or(placement_given_at_join(joiner));
-  const Declaration inherited = adopted_placement(map, *former);
-  Declaration record = adopted_placement(map, joiner);
-  for (Setting& adopted : record) {
-    const std::string* const last = declared_value(inherited, adopted.name);
-    const std::string* const own = declared_value(declared, adopted.name);
-    if (last == nullptr || (own != nullptr && *own != *last)) continue;
-    adopted.value = *last;
-    using Kind = PlacementSetting::Kind;
-    const Kind kind = adopted.name == "rack" ? Kind::rack : Kind::weight;
-    const PlacementSetting wanted{
-        .kind = kind,
-        .node = joiner.number,
-        .value = present_value(map, {.kind = kind, .node = former->number})};
-    if (present_value(map, wanted) != wanted.value) changes.push_back(change_to(wanted));
-  }
-  if (record != adopted_placement(map, joiner))
-    changes.emplace_back(record_placement(joiner, record));
-  return changes;
 }
 
 std::string declaration_against_split(const ClusterMap& map) {

@@ -1,7 +1,7 @@
 // Declarations: the settings that each member was started with, as the map stores them.
 //
-// Beside the values in force, the map keeps the declarations that were adopted last. Only a
-// different declaration changes a value, so a restart with an adopted one undoes no command.
+// Beside the values in force, the map keeps the declarations that were adopted last. Commands
+// change only the values, so a restart with an adopted declaration undoes no command.
 // src/server/admin/declared decides what is adopted. Pure.
 #pragma once
 
@@ -36,7 +36,7 @@ using Declaration = std::vector<Setting>;
 inline constexpr std::string_view kAdoptedSetting = "adopted-declarations";
 
 struct Adopted {
-  // A name occurs more than once if the members disagreed at an upgrade or a command.
+  // A name occurs more than once if the members disagreed when the cluster was upgraded.
   Declaration values{};
   // Hashes of earlier values of `requirepass`, oldest first.
   std::vector<std::string> retired_passwords{};
@@ -53,16 +53,10 @@ struct Adopted {
 
 // Returns nothing for a cluster of an older release, until all its members have been upgraded.
 [[nodiscard]] std::optional<Adopted> adopted_in(const ClusterMap& map);
-// Returns nothing if the record is too large for the map.
-[[nodiscard]] std::optional<MapChange> record_adopted(const ClusterMap& map, const Adopted& next);
 
 // Returns the member's adopted `rack` and `weight`: at first those that it joined with.
 [[nodiscard]] Declaration adopted_placement(const ClusterMap& map, const Member& member);
 [[nodiscard]] SetSetting record_placement(const Member& member, const Declaration& placement);
-
-// Returns the changes that give a joining member the rack and weight of the member whose name it
-// has taken, unless it declares new ones. They precede its first replica.
-[[nodiscard]] std::vector<MapChange> inherit_placement(const ClusterMap& map, const Member& joiner);
 
 // Describes a pending declaration that would prevent an automatic split; empty if there is none.
 // Applying a map change must not depend on it, because an older release may replay that change.

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/rejoin.h"
 
@@ -17,7 +16,6 @@ namespace {
 
 constexpr std::string_view kLeavingMark = "leaving";
 constexpr std::string_view kVacatedMark = "vacated";
-constexpr std::string_view kAbandonedMark = "abandoned";
 constexpr std::string_view kReturnedMark = "returned";
 
 std::string departure_setting(NodeNumber node) {
@@ -47,27 +45,6 @@ bool is_down_and_departs(const Member& member) {
   return member.departs && member.state == MemberState::down;
 }
 
-// An empty node has taken the member's name, other than by a rejoin, and the member never returned.
-bool has_lost_its_disk(const ClusterMap& map, const Member& member) {
-  return is_down_and_departs(member) && is_superseded(member) &&
-         mark_of(map, member.number) != kReturnedMark && !is_rejoining(map, member);
-}
-
-bool loss_needs_consent(const ClusterMap& map) {
-  const std::string* const policy = map.find_setting(kOnDataLossSetting);
-  return policy != nullptr && *policy != kContinueOnDataLoss &&
-         supports(map, Feature::safe_healing) &&
-         !QUORIS_PLANTED("loss: an empty namesake acts as FORCE");
-}
-
-// The change is refused if another mark gets there first.
-MapChange replace_mark(const ClusterMap& map, NodeNumber node, std::string_view mark) {
-  ReplaceSetting change{
-      .name = departure_setting(node), .seen = std::nullopt, .value = std::string(mark)};
-  if (const std::string* const seen = map.find_setting(change.name)) change.seen = *seen;
-  return change;
-}
-
 }  // namespace
 
 bool is_removed(const ClusterMap& map, const Member& member) {
@@ -79,12 +56,8 @@ bool is_given_up(const ClusterMap& map, const Member& member) {
   if (!is_down_and_departs(member)) return false;
   const std::string_view mark = mark_of(map, member.number);
   if (mark == kVacatedMark && QUORIS_PLANTED("healing: a vacated member is given up")) return true;
-  return is_removed_by_force(map, member) ||
-         (has_lost_its_disk(map, member) && (mark == kAbandonedMark || !loss_needs_consent(map)));
-}
-
-bool is_removed_by_force(const ClusterMap& map, const Member& member) {
-  return is_down_and_departs(member) && mark_of(map, member.number) == given_up_mark(member);
+  return mark == given_up_mark(member) ||
+         (is_superseded(member) && mark != kReturnedMark && !is_rejoining(map, member));
 }
 
 bool is_vacated(const ClusterMap& map, const Member& member) {
@@ -92,7 +65,10 @@ bool is_vacated(const ClusterMap& map, const Member& member) {
 }
 
 MapChange mark_vacated(const ClusterMap& map, NodeNumber node) {
-  return replace_mark(map, node, kVacatedMark);
+  ReplaceSetting change{
+      .name = departure_setting(node), .seen = std::nullopt, .value = std::string(kVacatedMark)};
+  if (const std::string* const mark = map.find_setting(change.name)) change.seen = *mark;
+  return change;
 }
 
 MapChange cancel_departure(const ClusterMap& map, const Member& member) {
@@ -124,13 +100,10 @@ std::optional<MapChange> mark_removed(const ClusterMap& map, NodeNumber node) {
 
 std::optional<MapChange> mark_given_up(const ClusterMap& map, NodeNumber node) {
   const Member* member = map.find(node);
-  if (member == nullptr || !is_down_and_departs(*member)) return std::nullopt;
+  if (member == nullptr || !is_down_and_departs(*member) || is_given_up(map, *member)) {
+    return std::nullopt;
+  }
   return set_mark(map, node, given_up_mark(*member));
-}
-
-std::optional<MapChange> mark_abandoned(const ClusterMap& map, const Member& member) {
-  if (!has_lost_its_disk(map, member) || is_given_up(map, member)) return std::nullopt;
-  return replace_mark(map, member.number, kAbandonedMark);
 }
 
 std::optional<MapChange> mark_returned(const ClusterMap& map, const Member& member) {

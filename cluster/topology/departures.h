@@ -1,12 +1,10 @@
 // Departures: why a member departs, and so what may be done without it while it is down.
 //
 //   leaving    LEAVE. The cluster waits for the member, as it does for any other that is down.
-//   removed    REMOVE, or a successor under its name. The cluster goes on without it wherever that
-//              loses no acknowledged write.
+//   removed    REMOVE. The cluster goes on without it wherever that loses no acknowledged write.
 //   vacated    Removed by the leader (healing.h). It stays listed, because it may hold hints, and
 //              its departure is cancelled if it returns.
-//   given up   REMOVE FORCE, or a successor if `on-data-loss` allows it. The cluster goes on at any
-//              cost.
+//   given up   REMOVE FORCE, or a successor under its name. The cluster goes on at any cost.
 //
 // A takeover decides whether it would lose writes, not the command. So a REMOVE that races with
 // other changes, or was checked against a stale map, can make a partition wait but never lose data.
@@ -17,7 +15,6 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
@@ -25,18 +22,11 @@
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kOnDataLossSetting = "on-data-loss";
-// The value with which a successor gives its predecessor up, as in a map without the setting.
-inline constexpr std::string_view kContinueOnDataLoss = "continue";
-
 // The member is down, and the cluster goes on without it. This includes vacated members.
 [[nodiscard]] bool is_removed(const ClusterMap& map, const Member& member);
 
 // The member is removed, and the loss of whatever only it holds was accepted.
 [[nodiscard]] bool is_given_up(const ClusterMap& map, const Member& member);
-
-// The member was given up by an operator.
-[[nodiscard]] bool is_removed_by_force(const ClusterMap& map, const Member& member);
 
 // The member departs only because the leader has found it dead.
 [[nodiscard]] bool is_vacated(const ClusterMap& map, const Member& member);
@@ -60,9 +50,6 @@ inline constexpr std::string_view kContinueOnDataLoss = "continue";
 // Gives up a member that is down and departs. The mark is void once the member changes in any way,
 // even before the mark is applied: a member that returns may acknowledge new writes.
 [[nodiscard]] std::optional<MapChange> mark_given_up(const ClusterMap& map, NodeNumber node);
-
-// Gives up a member that has a successor, as `on-data-loss continue` would.
-[[nodiscard]] std::optional<MapChange> mark_abandoned(const ClusterMap& map, const Member& member);
 
 // Must be applied before a member that has a successor is declared up again: the successor does not
 // give it up a second time.

@@ -28,9 +28,7 @@ enum class Feature : uint8_t {
   key_moves,       // store::DataFormat::key_moves
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
-  query_settings,  // members obey the `search-*` settings
   client_limits,   // members tell each other of their memory, and of requests that endanger them
-  safe_healing,    // moves are checked by size; losses and outdated directories are detected
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

@@ -7,8 +7,6 @@
 
 #include "base/planted.h"
 #include "base/text.h"
-#include "cluster/topology/closed_members.h"
-#include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/split_policy.h"
@@ -55,10 +53,6 @@ std::vector<NodeNumber> members_awaiting_replicas(const ClusterMap& map) {
   }
   if (!is_paused && is_split_imminent(map)) {
     for (const Member& member : map.members) add_new(map.partitions.front(), {member.number});
-  }
-  for (const Member& member : map.members) {
-    const NodeNumber node = member.number;
-    if (is_closed(map, node) && !holds_replicas(map, node)) awaiting.insert(node);
   }
   return {awaiting.begin(), awaiting.end()};
 }

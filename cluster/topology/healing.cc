@@ -11,13 +11,11 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/node_numbers.h"
-#include "cluster/topology/rejoin.h"
 #include "cluster/topology/split.h"
 
 namespace quoris::topology {
@@ -42,11 +40,6 @@ std::vector<ForgottenMember> forgotten_members(const ClusterMap& map) {
   if (value == nullptr) return {};
   return decode_fields<std::vector<ForgottenMember>>(*value).value_or(
       std::vector<ForgottenMember>());
-}
-
-void add_forgotten(std::vector<ForgottenMember>& forgotten, const Member& member) {
-  if (forgotten.size() >= kForgottenMax) forgotten.erase(forgotten.begin());
-  forgotten.push_back({.number = member.number, .boot = member.boot, .name = member.name});
 }
 
 SetSetting store_forgotten(const std::vector<ForgottenMember>& members) {
@@ -93,14 +86,6 @@ bool shares_its_place(const ClusterMap& map, NodeNumber node) {
   });
 }
 
-// The cluster had outgrown its partition with this member, so nobody has joined in its place.
-bool has_interrupted_split(const ClusterMap& map, const Member& member) {
-  const SplitState state = split_state(map);
-  return state.is_automatic && state.failures > 0 && state.since == member.changed &&
-         supports(map, Feature::safe_healing) &&
-         !QUORIS_PLANTED("split: a death cancels it for good");
-}
-
 }  // namespace
 
 uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
@@ -112,13 +97,6 @@ uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
 bool holds_replicas(const ClusterMap& map, NodeNumber node) {
   return std::ranges::any_of(map.partitions, [node](const Partition& partition) {
     return contains(partition.replicas, node) || contains(partition.future, node);
-  });
-}
-
-bool has_replicas_to_vacate(const ClusterMap& map) {
-  return std::ranges::any_of(map.members, [&map](const Member& member) {
-    return (is_vacated(map, member) || is_excluded(map, member.number)) &&
-           holds_replicas(map, member.number);
   });
 }
 
@@ -162,13 +140,8 @@ bool is_surplus(const ClusterMap& map, NodeNumber node) {
 }
 
 std::vector<MapChange> vacate(const ClusterMap& map, const Member& member) {
-  const bool is_down = member.state == MemberState::down;
-  std::vector<MapChange> changes{is_down ? mark_vacated(map, member.number)
-                                         : MapChange(mark_unfit(member.number, true))};
-  if (is_unsplit(map) && !has_interrupted_split(map, member)) {
-    changes.emplace_back(mark_surplus(member.number));
-  }
-  if (!is_down) return changes;
+  std::vector<MapChange> changes{mark_vacated(map, member.number)};
+  if (is_unsplit(map)) changes.emplace_back(mark_surplus(member.number));
   changes.emplace_back(SetDeparting{
       .member = {.number = member.number, .boot = member.boot, .version = map.version}});
   return changes;
@@ -176,25 +149,11 @@ std::vector<MapChange> vacate(const ClusterMap& map, const Member& member) {
 
 std::vector<MapChange> forget(const ClusterMap& map, const Member& member) {
   std::vector<ForgottenMember> forgotten = forgotten_members(map);
-  add_forgotten(forgotten, member);
+  if (forgotten.size() >= kForgottenMax) forgotten.erase(forgotten.begin());
+  forgotten.push_back({.number = member.number, .boot = member.boot, .name = member.name});
   return {store_forgotten(forgotten),
           RemoveMember{
               .member = {.number = member.number, .boot = member.boot, .version = map.version}}};
-}
-
-void forget_blocked_rejoiners(const ClusterMap& map, std::vector<MapChange>& changes) {
-  if (QUORIS_PLANTED("loss: FORCE bans a node that waits to rejoin")) return;
-  std::vector<ForgottenMember> forgotten;
-  for (const MapChange& change : changes) {
-    const auto* const removal = std::get_if<RemoveMember>(&change);
-    if (removal == nullptr) continue;
-    const Member& member = *map.find(removal->member.number);
-    if (!is_removed_by_force(map, member) || !is_rejoin_blocked(map, member)) continue;
-    if (successor_of(map, member) != nullptr) continue;
-    if (forgotten.empty()) forgotten = forgotten_members(map);
-    add_forgotten(forgotten, member);
-  }
-  if (!forgotten.empty()) changes.insert(changes.begin(), store_forgotten(forgotten));
 }
 
 bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
@@ -203,14 +162,9 @@ bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
   });
 }
 
-bool has_forgotten_members(const ClusterMap& map) {
-  return map.find_setting(kForgottenSetting) != nullptr;
-}
-
 std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
   std::vector<MapChange> changes = forget_member_settings(map, kNewcomerPrefix);
   std::ranges::move(forget_member_settings(map, kSurplusPrefix), std::back_inserter(changes));
-  std::ranges::move(forget_closed_members(map), std::back_inserter(changes));
   for (const Member& member : map.members) {
     if (auto change = unmark_vacated(map, member)) changes.push_back(*std::move(change));
   }

@@ -24,9 +24,6 @@ inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 // The node has a replica, or is receiving one.
 [[nodiscard]] bool holds_replicas(const ClusterMap& map, NodeNumber node);
 
-// A vacated or excluded member still has replicas.
-[[nodiscard]] bool has_replicas_to_vacate(const ClusterMap& map);
-
 // --- newcomers ----------------------------------------------------------------------------------
 
 // The marks that a joining member needs before its state changes.
@@ -47,7 +44,7 @@ inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 // Another node has taken the member's place, so its return is no growth and causes no split.
 [[nodiscard]] bool is_surplus(const ClusterMap& map, NodeNumber node);
 
-// Starts the departure of a member that is down, and marks a live one as unfit. Both are surplus.
+// Starts the departure of a member that is down, and marks it as vacated and surplus.
 [[nodiscard]] std::vector<MapChange> vacate(const ClusterMap& map, const Member& member);
 
 // --- forgotten members --------------------------------------------------------------------------
@@ -58,14 +55,8 @@ inline constexpr size_t kForgottenMax = 48;
 // Removes a vacated member that holds nothing, and records that it may rejoin.
 [[nodiscard]] std::vector<MapChange> forget(const ClusterMap& map, const Member& member);
 
-// If `changes` complete the REMOVE FORCE of members whose rejoin was blocked (rejoin.h), adds the
-// record that they may rejoin.
-void forget_blocked_rejoiners(const ClusterMap& map, std::vector<MapChange>& changes);
-
-// The former member was forgotten, and no node has joined under its name since.
+// The former member was removed by `forget-after`, and no node has joined under its name since.
 [[nodiscard]] bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot);
-
-[[nodiscard]] bool has_forgotten_members(const ClusterMap& map);
 
 // Removes the records above that no longer apply.
 [[nodiscard]] std::vector<MapChange> obsolete_healing_records(const ClusterMap& map);

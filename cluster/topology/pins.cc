@@ -7,7 +7,6 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/failure_domains.h"
 
 namespace quoris::topology {
@@ -61,8 +60,8 @@ bool is_valid_pin(const ClusterMap& map, const SpreadOrder& spread, const Stored
   if (entry == nullptr || !is_node_set(pin.replicas)) return false;
   const auto may_hold = [&](NodeNumber node) {
     const Member* const member = map.find(node);
-    return member != nullptr && !member->departs && !is_excluded(map, node) &&
-           (contains(entry->replicas, node) || (can_take_data(*member) && !is_closed(map, node)));
+    return member != nullptr && !member->departs &&
+           (contains(entry->replicas, node) || can_take_data(*member));
   };
   if (pin.replicas.size() != map.replication_wanted) return false;
   if (!std::ranges::all_of(pin.replicas, may_hold)) return false;

@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "base/planted.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/degraded.h"
 
 namespace quoris::topology {
@@ -57,8 +56,7 @@ void Placement::take_nodes() {
                       .location = location,
                       .weight = node.weight,
                       .takes = can_take_data(*member),
-                      .is_degraded = is_degraded(map_, node.number),
-                      .is_closed = is_closed(map_, node.number)});
+                      .is_degraded = is_degraded(map_, node.number)});
     claims.push_back({.weight = node.weight, .rack = location.rack, .host = location.host});
   }
   racks_ = static_cast<uint32_t>(racks.size());
@@ -70,7 +68,7 @@ void Placement::take_nodes() {
     loads_.push_back({.items = 0,
                       .share = shares[i],
                       .bounds = bounds_of(shares[i], kReplicaSlack),
-                      .takes = nodes_[i].receives()});
+                      .takes = nodes_[i].takes});
   }
 }
 
@@ -147,13 +145,12 @@ void Placement::fill(size_t partition) {
   };
   while (holders_[partition].size() < copies_) {
     size_t chosen = kNone;
-    std::tuple<bool, bool, bool, int, int, uint64_t> chosen_rank;
+    std::tuple<bool, bool, int, int, uint64_t> chosen_rank;
     for (size_t node = 0; node < nodes_.size(); ++node) {
       if (!nodes_[node].takes || holds(partition, node)) continue;
-      if (nodes_[node].is_closed && !must_move(map_, map_.partitions[partition])) continue;
       const int need = need_of(node);
       const bool is_full = need == 3;
-      const std::tuple rank(nodes_[node].is_closed, degrades(partition, kNone, node), is_full,
+      const std::tuple rank(degrades(partition, kNone, node), is_full,
                             crowding(partition, node, kNone), need, distance(partition, node));
       if (chosen != kNone && chosen_rank <= rank) continue;
       chosen = node;
@@ -171,7 +168,7 @@ void Placement::balance_loads() {
   exchange.items = static_cast<uint32_t>(holders_.size());
   exchange.cost = [this, &keeps_racks](size_t from, size_t to,
                                        uint32_t partition) -> std::optional<uint64_t> {
-    if (!nodes_[to].receives() || !holds(partition, from) || holds(partition, to) ||
+    if (!nodes_[to].takes || !holds(partition, from) || holds(partition, to) ||
         is_fixed(partition) || degrades(partition, from, to)) {
       return std::nullopt;
     }
@@ -228,7 +225,7 @@ bool Placement::spread_by_move(size_t partition) {
 bool Placement::spread_by_swap(size_t partition, SwapCursors& cursors) {
   if (QUORIS_PLANTED("topology: replicas are not swapped")) return false;
   for (const auto& [from, to] : spreading_transfers(partition)) {
-    if (!nodes_[from].receives()) continue;
+    if (!nodes_[from].takes) continue;
     for (size_t& other = cursors[{from, to}]; other < holders_.size(); ++other) {
       if (is_fixed(other) || !holds(other, to) || holds(other, from)) continue;
       if (spread_gain(other, to, from) < 0 || degrades(other, to, from)) continue;
@@ -245,7 +242,7 @@ std::vector<Placement::Transfer> Placement::spreading_transfers(size_t partition
   for (const size_t from : holders_[partition]) {
     const int present = crowding(partition, from, from);
     for (size_t to = 0; present > 0 && to < nodes_.size(); ++to) {
-      if (!nodes_[to].receives() || holds(partition, to) || degrades(partition, from, to)) continue;
+      if (!nodes_[to].takes || holds(partition, to) || degrades(partition, from, to)) continue;
       if (crowding(partition, to, from) < present) transfers.push_back({.from = from, .to = to});
     }
   }

@@ -15,7 +15,7 @@
 //
 // A partition that moves already is left alone, and counted as it will be, and so is one that has
 // to change but can't (blocked). Members that are down keep what they hold and their share, but get
-// nothing. So do closed members (closed_members.h).
+// nothing.
 // Degraded nodes get a majority of a partition only if no other node can take a missing replica.
 // A pinned partition (pins.h) goes to its nodes first, and stays there.
 // Pure.
@@ -48,9 +48,6 @@ class Placement {
     uint32_t weight = 1;
     bool takes = false;
     bool is_degraded = false;
-    bool is_closed = false;
-
-    [[nodiscard]] bool receives() const { return takes && !is_closed; }
   };
 
   [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }

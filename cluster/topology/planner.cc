@@ -5,7 +5,6 @@
 
 #include "base/planted.h"
 #include "cluster/topology/balance.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
@@ -162,11 +161,8 @@ bool is_hopeless(const ClusterMap& map, const Partition& partition) {
   return std::ranges::any_of(partition.future, [&](NodeNumber node) {
     const Member& member = *map.find(node);
     const bool is_down = member.state == MemberState::down;
-    if (is_excluded(map, node)) return true;
     if (contains(partition.replicas, node)) return is_down && member.departs;
-    return is_down || member.departs ||
-           (is_closed(map, node) && !must_move(map, partition) &&
-            !QUORIS_PLANTED("healing: a move stays with a closed receiver"));
+    return is_down || member.departs;
   });
 }
 
@@ -279,7 +275,7 @@ Plan make_plan(const ClusterMap& map, size_t at_once) {
   plan_steps(map, at_once, plan);
   plan.awaits_split = is_split_due(map) || is_splitting(map);
   // The split comes first: a move for balance or racks would copy all keys, and most in vain.
-  if (is_split_imminent(map) && (is_splitting(map) || !has_replicas_to_vacate(map))) {
+  if (is_split_imminent(map)) {
     plan.moves.clear();
     plan.handovers.clear();
   }

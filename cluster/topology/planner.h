@@ -39,7 +39,7 @@ struct Plan {
   std::vector<SeenMember> finished;
 
   size_t moving = 0;   // partitions that move already
-  size_t blocked = 0;  // that should move, but too few members are well and have room
+  size_t blocked = 0;  // that should move, but too few of those that are well could hold them
   size_t crowded = 0;  // partitions on fewer racks than they could be, once this is done
 
   bool awaits_split = false;  // a split is due or under way

@@ -2,43 +2,17 @@
 
 #include <fmt/format.h>
 
-#include "cluster/topology/features.h"
-
 namespace quoris::topology {
 
-namespace {
-
-bool has_rejoin_mark(const ClusterMap& map, const SetSetting& mark) {
+bool is_rejoining(const ClusterMap& map, const Member& member) {
+  const SetSetting mark = mark_rejoining(member);
   const std::string* const value = map.find_setting(mark.name);
   return value != nullptr && *value == mark.value;
-}
-
-SetSetting blocked_rejoin_mark(const Member& member) {
-  return {.name = mark_rejoining(member).name,
-          .value = fmt::format("blocked-{}", raw(member.boot))};
-}
-
-}  // namespace
-
-bool is_rejoining(const ClusterMap& map, const Member& member) {
-  return has_rejoin_mark(map, mark_rejoining(member));
 }
 
 SetSetting mark_rejoining(const Member& member) {
   return {.name = fmt::format("{}{}", kRejoinOf, raw(member.number)),
           .value = std::to_string(raw(member.boot))};
-}
-
-bool is_rejoin_blocked(const ClusterMap& map, const Member& member) {
-  return has_rejoin_mark(map, blocked_rejoin_mark(member));
-}
-
-std::optional<SetSetting> mark_rejoin_blocked(const ClusterMap& map, const Member& member) {
-  if (!supports(map, Feature::safe_healing) || is_rejoining(map, member) ||
-      is_rejoin_blocked(map, member)) {
-    return std::nullopt;
-  }
-  return blocked_rejoin_mark(member);
 }
 
 }  // namespace quoris::topology

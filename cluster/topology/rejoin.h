@@ -1,6 +1,6 @@
 // The map's part of a rejoin, in which a member gives up its files and joins as a new node.
 //
-// A successor that an operator starts may accept the loss of whatever only its predecessor held
+// A successor that an operator starts accepts the loss of whatever only its predecessor held
 // (departures.h). A rejoin is automatic and must not, so the predecessor is marked first. Pure.
 #pragma once
 
@@ -14,11 +14,5 @@ inline constexpr std::string_view kRejoinOf = "rejoin-of-";
 
 [[nodiscard]] bool is_rejoining(const ClusterMap& map, const Member& member);
 [[nodiscard]] SetSetting mark_rejoining(const Member& member);
-
-// The member has asked to rejoin while a partition lacked its majority. REMOVE FORCE is the way out
-// of that, so it doesn't ban this member. mark_rejoining() replaces the mark.
-[[nodiscard]] bool is_rejoin_blocked(const ClusterMap& map, const Member& member);
-[[nodiscard]] std::optional<SetSetting> mark_rejoin_blocked(const ClusterMap& map,
-                                                            const Member& member);
 
 }  // namespace quoris::topology

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
@@ -38,7 +37,7 @@ Ring::Ring(std::vector<RingNode> nodes) : nodes_(std::move(nodes)) {
 Ring Ring::of(const ClusterMap& map) {
   std::vector<RingNode> nodes;
   for (const Member& member : map.members) {
-    if (!is_placed(map, member)) continue;
+    if (!is_placed(member)) continue;
     nodes.push_back(
         {.number = member.number, .name = member.name, .weight = weight_of(map, member)});
   }
@@ -68,9 +67,8 @@ std::vector<NodeNumber> Ring::order(PartitionIndex partition) const {
   return numbers;
 }
 
-bool is_placed(const ClusterMap& map, const Member& member) {
-  return !member.departs && member.state != MemberState::joining &&
-         !is_excluded(map, member.number);
+bool is_placed(const Member& member) {
+  return !member.departs && member.state != MemberState::joining;
 }
 
 }  // namespace quoris::topology

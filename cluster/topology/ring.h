@@ -54,6 +54,6 @@ class Ring {
 };
 
 // A member that partitions are to be placed on, up or not.
-[[nodiscard]] bool is_placed(const ClusterMap& map, const Member& member);
+[[nodiscard]] bool is_placed(const Member& member);
 
 }  // namespace quoris::topology

@@ -654,9 +654,8 @@ class Refusals(ClusterTest):
         for arguments, is_warned in ((everywhere, True), ((), False),
                                      ((*everywhere, "--cluster-secret", "sesame"), False)):
             with self.subTest(arguments):
-                node = self.cluster(1, *arguments, "--user", "app on >word").nodes[0]
+                node = self.cluster(1, *arguments).nodes[0]
                 self.assertEqual("anyone who can reach it can join" in node.output(), is_warned)
-                self.assertEqual("no-cluster-secret" in node.ask("INFO", "conditions"), is_warned)
 
     def test_all_nodes_come_back_with_new_addresses(self):
         cluster = self.cluster(3)

@@ -1,6 +1,5 @@
 """A rolling restart with other flags changes the cluster, or shows as a condition."""
 
-import re
 import unittest
 
 from support.cluster import FORM_S, JOIN_S, values_of
@@ -59,25 +58,6 @@ class DeclaredSettings(FollowingTest):
         self.assertEqual(values_of(cluster.nodes, "auto-split"), ["no"] * 3)
         self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
         self.assertIn("setting-overridden", first.ask("INFO", "conditions"))
-
-    def test_what_was_deleted_from_the_configuration_is_reported_until_a_command_decides(self):
-        cluster = self.cluster(0)
-        node = cluster.add()
-        node.begin("--user", "former on >a", "--user", "kept on >b", "--consistency", "ONE")
-        cluster.wait_agreed(1, FORM_S)
-        node.call("SET", "formed", "1")
-
-        def wait_for(pattern, is_shown=True):
-            cluster.wait(lambda: is_shown == bool(re.search(
-                pattern, node.ask("INFO", "conditions") or "", re.DOTALL)), pattern, JOIN_S)
-
-        self.restart(cluster, node)
-        wait_for("user-undeclared,severity=warning.*former")
-        wait_for("setting-undeclared,severity=notice.*consistency ONE")
-        node.call("ACL", "DELUSER", "former")
-        node.call("ACL", "SETUSER", "kept")
-        node.call("CLUSTER", "CONFIG", "SET", "consistency", "ONE")
-        wait_for("undeclared", False)
 
     def test_a_newcomer_with_auto_split_off_does_not_shard_the_cluster(self):
         cluster = self.cluster(3)

@@ -55,10 +55,9 @@ class FullReplicas(ClusterTest):
             primary.call("SETRANGE", number, 5 * MB, "x")
         small.seeds = [primary.cluster_address]
         small.begin("--memory-limit", "56mb")
-        self.site.wait(lambda: f"{small.name} lacks" in conditions(primary), "it waits", JOIN_S)
+        self.wait_stopped(small)
         self.assertLess(peak_heap(small), 20 * MB)
         primary.call("DEL", *range(6))
-        self.site.wait_settled()
         self.wait_in_sync(primary)
 
     def test_a_stopped_replica_does_not_stay_the_primary(self):

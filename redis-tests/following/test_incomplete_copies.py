@@ -1,12 +1,10 @@
 """A site without a whole copy is promoted only by FORCE."""
 
 import socket
-import subprocess
-import tempfile
 
 from support.fixtures.replicaof import info_of
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
-from support.harness import QUORIS, need_quoris, start_quoris, wait_until
+from support.harness import need_quoris, start_quoris, wait_until
 
 
 def setUpModule():
@@ -63,14 +61,6 @@ class Standalone(FollowingTest):
             self.assertIn("lacks data of its source (already at the source", promote(node))
         follow(third, self.redis())
         self.assertEqual(promote(third), "+OK", "after a whole copy")
-
-    def test_a_backup_records_missing_data(self):
-        _, (node, *_) = self.incomplete_standby()
-        wait_until(lambda: info_of(node)["master_missing_data"], "data is missing", PATIENCE_S)
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        for tool in ["backup", "--from", f"127.0.0.1:{node.port}"], ["check"]:
-            output = subprocess.check_output([QUORIS, *tool, folder], stderr=subprocess.STDOUT)
-            self.assertIn(b"a standby that lacked data", output)
 
     def test_the_target_shows_why_it_refused_the_failover_of_redis(self):
         source, (node, *_) = self.incomplete_standby()

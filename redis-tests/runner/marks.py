@@ -41,7 +41,6 @@ MARKS = {
         "test_metrics.*",
         "test_older_release.*",
         "test_oversized_data.*",
-        "test_replacement.*",
         "test_observability.*",
         "test_outages.*",
         "test_script_libraries.ScriptTime.*",

@@ -18,6 +18,8 @@ ALLOWED_SKIPS = {
     "php-redis, * are not all installed": ("test_jobs_defaults.EachLibrary.*laravel*",),
     # A bug in Debian 13's libraries.
     "this Laravel cannot flush a cache tag *": ("test_web.*.test_cache_of_laravel_by_phpredis",),
+    # Debian 12 has Node.js 18.
+    "LangChain needs Node.js 20": ("test_clients_search.*",),
     # scripts/test does not install these.
     "docker-compose is not installed": ("test_deployment.*.test_compose_accepts_*",),
     "lintian is not installed": ("test_package.*lintian*",),

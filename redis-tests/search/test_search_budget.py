@@ -81,7 +81,7 @@ class SmallNode(ClusterTest):
         self.client.call("RENAME", "plain", "d:1")
         self.assert_refused("OOM the index", *COUNT)
         self.assert_logged('"docs" ran out of memory at the key "d:1"')
-        errors = self.client.call("FT.INFO", "docs")[-3]
+        errors = self.client.call("FT.INFO", "docs")[-1]
         self.assertEqual((errors[3][:3], errors[5]), (b"OOM", b"d:1"))
         self.client.call("DEL", *others)
         wait_for_count(self.client, 1)
@@ -130,6 +130,6 @@ class SmallCluster(ClusterTest):
         client.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "plain", "ids", IDS), ("EXEC",)])
         client.call("RENAME", "plain", "d:1")
         wait_until(lambda: all_show("search_indexes_failed", "1"), "the index has failed", 60)
-        self.assertEqual(client.call("FT.INFO", "docs")[-3][5], b"d:1")
+        self.assertEqual(client.call("FT.INFO", "docs")[-1][5], b"d:1")
         client.call("HSET", "d:1", "ids", "1,2")
         wait_until(lambda: all_show("search_documents", "1"), "the index is built again", 60)

@@ -85,11 +85,11 @@ class AnyNode:
         for key in rejected:
             run_all(self.clients[0], [["HSET", key, "n", "many"], ["EXPIRE", key, 1000]])
         for client in self.clients:
-            failures, reason, key = client.call(*info)[-3][1:6:2]
+            failures, reason, key = client.call(*info)[-1][1::2]
             self.assertEqual((failures, reason), (len(rejected), b"Field `n` is not a number"))
             rejected.remove(key)
             _, after = run_all(client, [["MULTI"], ["HSET", key, "n", 1], info, ["EXEC"]])[-1]
-            self.assertIn(after[-3][5], rejected or {b"N/A"})
+            self.assertIn(after[-1][-1], rejected or {b"N/A"})
 
     def test_a_cursor_is_read_at_the_clients_node(self):
         for client in self.clients:

@@ -105,20 +105,6 @@ class EachShape:
         self.assertEqual(call(self.target, "FT._LIST", "CATALOG"),
                          call(self.source, "FT._LIST", "CATALOG"))
 
-    def test_a_standby_without_search_raises_a_condition(self):
-        def is_raised():
-            return b"follower-lacks-indexes" in call(self.nodes[0], "INFO", "conditions")
-
-        for handshake in (2, 1):  # of 0.5.0 and of 0.4.0
-            self.assertFalse(is_raised())
-            follower = self.raw_follower(self.source)
-            follower.ask("REPLCONF", "quoris", handshake)
-            follower.ask("REPLCONF", "listening-port", self.target.port)
-            follower.psync()
-        wait_until(is_raised, "the condition", PATIENCE_S)
-        call(self.source, "FLUSHALL")
-        wait_until(lambda: not is_raised(), "its end", PATIENCE_S)
-
     def test_a_continuous_backup_replays_their_changes(self):
         tool = self.start_tool("backup", "--follow", "--from", url(self.source), self.backup)
         changed = self.change()
@@ -145,19 +131,6 @@ class OneNode(EachShape, DefinitionTest):
                 self.assertEqual(indexes_of(node), wanted)
                 call(node, "FLUSHALL")
                 node.terminate()
-
-    def test_a_malformed_path_is_refused_only_in_a_new_field(self):
-        broken = "odd ON JSON SCHEMA $.a[ AS a TAG"
-        with self.source.client() as client:
-            self.assertIn(b"-Invalid JSONPath", client.raw("FT.CREATE", *broken.split()))
-            run_lines(self.source, "FT._CREATEIFNX " + broken, "FT.ALTER odd SCHEMA ADD $.b TAG")
-            self.assertIn(b"'$.c['", client.raw(*"FT.ALTER odd SCHEMA ADD $.c[ TAG".split()))
-        standby = self.site()[-1]
-        follow(standby, self.source)
-        self.quoris("backup", "--from", url(self.source), self.backup)
-        self.quoris("restore", self.backup, *self.to)
-        for copy in (standby, self.target):
-            self.assertEqual(indexes_of(copy)[b"odd"], indexes_of(self.source)[b"odd"])
 
     def test_a_restore_replaces_another_index_only_if_told_to(self):
         self.quoris("backup", "--from", url(self.source), self.backup)

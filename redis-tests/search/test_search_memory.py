@@ -2,7 +2,6 @@
 
 import unittest
 
-from support.fixtures.tools import ToolTest, url
 from support.harness import need_quoris, start_quoris, wait_until
 from support.resp import Refused
 
@@ -59,18 +58,3 @@ class FullNode(unittest.TestCase):
         wait_until(lambda: figure(self.client, "search", "search_index_bytes") == 0, "it is freed")
         self.client.call("DEL", *range(200, 3000))
         wait_until(lambda: self.client.raw(*COUNT) == b"*1\r\n:200\r\n", "a new build", 30)
-
-
-class Restore(ToolTest):
-    def test_it_fails_if_the_build_fails_or_evicts_keys(self):
-        server = start_quoris("--appendonly", "no")
-        self.addCleanup(server.stop)
-        client = self.enterContext(server.client())
-        client.pipeline(notes(0, 3000))
-        limit = figure(client, "memory", "used_memory") + 5500000
-        client.call("FT.CREATE", "notes", "SCHEMA", "text", "TEXT")
-        self.quoris("backup", "--from", url(server), self.backup)
-        for policy, error in (("noeviction", "OOM the index"), ("allkeys-lru", "has evicted")):
-            client.call("FLUSHALL")
-            client.call("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit)
-            self.quoris("restore", self.backup, "--to", url(server), status=1, says=error)

@@ -419,21 +419,6 @@ class Unsplit(AnyLayout):
 class From050(AnyRelease, MovingTest, Ends):
     VERSION = "0.5.0"
 
-    def test_a_query_of_both_releases_is_whole_or_refused(self):
-        cluster = self.older_cluster(3)
-        new, old, _ = cluster.nodes
-        keys = [f"doc:{number}" for number in range(30)]
-        with old.client() as client:
-            client.call(*"FT.CREATE docs ON JSON SCHEMA $.n AS n NUMERIC $.broken[ TAG".split())
-            client.pipeline([("JSON.SET", key, "$", '{"n":1}') for key in keys])
-        self.restart_as(cluster, new, QUORIS)
-        search = "FT.SEARCH docs * NOCONTENT SORTBY n DESC LIMIT 0 99".split()
-        for node in (new, old):
-            self.assertCountEqual([row["id"] for row in node.ask(*search)["results"]], keys)
-            self.assertIn("Index Errors", node.ask("FT.INFO", "docs"))
-        self.assertIn("WITHSORTKEYS", new.reply(*search, "WITHSORTKEYS"))
-        self.assertIn("release 0.6.0", new.reply("FT.CONFIG", "SET", "DEFAULT_DIALECT", 2))
-
 
 class UnsplitFrom050(Unsplit, MovingTest, Ends):
     VERSION = "0.5.0"

@@ -7,7 +7,6 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -31,10 +30,10 @@ struct sigaction earlier_bus_action = {};
 
 class FileWords final : public MappedWords {
  public:
-  FileWords(std::string path, void* page, size_t bytes, uint64_t origin)
-      : path_(std::move(path)), page_(page), bytes_(bytes), origin_(origin) {}
+  FileWords(std::string path, void* page, uint64_t origin)
+      : path_(std::move(path)), page_(page), origin_(origin) {}
 
-  ~FileWords() override { munmap(page_, bytes_); }
+  ~FileWords() override { munmap(page_, kMappedBytes); }
 
   [[nodiscard]] uint64_t load(size_t index) const override {
     accessed_words = this;
@@ -55,8 +54,8 @@ class FileWords final : public MappedWords {
   [[nodiscard]] bool detach() const {
     const int error = errno;
     unlink(path_.c_str());
-    const void* const plain =
-        mmap(page_, bytes_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+    const void* const plain = mmap(page_, kMappedBytes, PROT_READ | PROT_WRITE,
+                                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
     errno = error;
     return plain == page_;
   }
@@ -64,7 +63,6 @@ class FileWords final : public MappedWords {
  private:
   std::string path_;
   void* page_;
-  size_t bytes_;
   uint64_t origin_;
 };
 
@@ -120,13 +118,12 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
       pwrite(file.get(), zeros.data(), zeros.size(), 0) != std::ssize(zeros)) {
     return failed();
   }
-  const size_t bytes = std::max(kMappedBytes, static_cast<size_t>(state.st_size));
-  void* const page = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
+  void* const page = mmap(nullptr, kMappedBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
   if (page == MAP_FAILED) return failed();
   handle_bus_errors();
   const uint64_t origin =
       mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev));
-  return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, bytes, origin));
+  return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, origin));
 }
 
 }  // namespace quoris::net

@@ -1,4 +1,4 @@
-// MappedWords over mmap(). A file with more than kCount words is mapped in full.
+// MappedWords over mmap().
 //
 // An access raises SIGBUS if the file was truncated, or if its file system is read-only or has no
 // room to copy the page. A handler absorbs that signal, and passes on every other SIGBUS.

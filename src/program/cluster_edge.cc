@@ -7,14 +7,11 @@
 #include <optional>
 #include <utility>
 
-#include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
 #include "cluster/control/control.h"
-#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/options.h"
-#include "cluster/control/peer_directory.h"
 #include "net/files.h"
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
@@ -290,7 +287,6 @@ Status ClusterEdge::open_member() {
   member::StartConfig config = start_config();
   context_.rng.secret_bytes(std::as_writable_bytes(std::span(&config.token, 1)));
   config.mode = context_.mode;
-  config.is_doubtful = control::is_doubtful_directory(*disk_, context_.directory);
   auto member = member::Member::open(parts, control::Options(), config);
   if (!member) return member.error();
   member_ = std::move(member).value();
@@ -332,21 +328,13 @@ void ClusterEdge::warn_of_open_port() {
                "that setting once all nodes have the new cluster-secret",
                alternate->empty() ? "no secret" : "the alternate secret");
   }
-  const auto is_local = [](std::string_view address) {
-    return control::is_loopback(address.substr(address.starts_with('-') ? 1 : 0));
-  };
-  if (std::ranges::all_of(values.bind, is_local)) return;
+  if (std::ranges::none_of(values.bind, &server::special::is_every_interface)) return;
   std::string secret = values.cluster_secret;
   if (!context_.settings.is_given("cluster-secret")) {
     const auto kept = control::read_node_file(context_.disk, context_.directory.path());
     if (kept && *kept) secret = (*kept)->secret;
   }
   if (!secret.empty()) return;
-  const bool needs_certificate = values.tls_cluster && !values.tls_cluster_accept_plain;
-  if (!needs_certificate && (!values.requirepass.empty() || !values.users.empty())) {
-    member_->conditions().raise(Condition::no_cluster_secret);
-  }
-  if (std::ranges::none_of(values.bind, &server::special::is_every_interface)) return;
   log_.write(LogLevel::warning,
              "cluster port {} is open on every interface, and there is no cluster-secret: anyone "
              "who can reach it can join the cluster. Start all nodes with the same "

@@ -12,7 +12,6 @@
 #include "base/large_bytes.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
-#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
 #include "net/crash_report.h"
@@ -260,7 +259,6 @@ bool keeps_nothing(const SettingValues& values) {
 }
 
 Status Server::open_directory_or_quarantine() {
-  mode_ = control::marked_start_mode(*disk_, values().data_dir, mode_);
   Status opened = open_directory();
   if (opened || mode_.is_quarantine() ||
       !control::is_curable_by_rejoin(*disk_, values().data_dir, opened.error())) {

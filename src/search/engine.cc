@@ -9,11 +9,14 @@
 namespace quoris::search {
 namespace {
 
+// The most that one turn spends on the links of vectors that writers add to a backlog.
+constexpr size_t kPacingStepsMax = 15 * kStepsPerMs;
+
 void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
   state.catalog = std::move(catalog);
   state.indexes.follow(*state.catalog);
   state.marks.set_watching(!state.catalog->indexes().empty());
-  state.owner.note_deferred();
+  state.owner.note_deferred(0);
 }
 
 }  // namespace
@@ -49,33 +52,22 @@ void Engine::adopt(std::shared_ptr<const Catalog> catalog) {
 
 void Engine::follow_writes(Work& work) {
   refresh();
+  if (state_->marks.size() == 0) return state_->marks.end_promise();
   state_->marks.apply(work);
-  if (!work.is_spent() && has_throttled_writers()) state_->indexes.link_vectors(work);
+  Work pacing(kPacingStepsMax);
+  const IndexSet::Use use(state_->indexes);
+  for (const auto& [name, index] : state_->indexes.live()) index->keep_pace(pacing);
+  state_->indexes.fail_refused();
 }
 
-// Marks have a budget of their own, so that steady writes don't starve builds.
 void Engine::work(Work& work) {
-  refresh();
-  Work of_marks = work;
-  state_->marks.apply(of_marks);
-  const size_t steps = of_marks.spent() - work.spent();
+  follow_writes(work);
   state_->indexes.work(work);
-  work.spend(steps);
-}
-
-bool Engine::is_throttled(WriterId writer) const {
-  return state_->indexes.workload().backlogs.throttled.contains(writer);
-}
-
-bool Engine::has_throttled_writers() const {
-  return !state_->indexes.workload().backlogs.throttled.empty();
 }
 
 bool Engine::has_work() const {
   return state_->marks.size() > 0 || state_->marks.has_replacements() || state_->indexes.has_work();
 }
-
-bool Engine::is_building() const { return !state_->indexes.workload().building.empty(); }
 
 size_t Engine::run_removals(const std::function<void()>& remove) {
   return state_->marks.run_removals(remove);
@@ -101,7 +93,7 @@ bool Engine::with_ready_index(const Schema& schema,
                               const std::function<void(const Index&)>& visit) {
   refresh();
   Work all = Work::unlimited();
-  state_->marks.apply(schema, all);
+  state_->marks.apply(all);
   LiveIndex* const index = state_->indexes.find(schema);
   if (index == nullptr || !index->build().is_done()) return false;
   const IndexSet::Use use(state_->indexes);
@@ -122,7 +114,6 @@ void Engine::tick(int64_t monotonic_ms) {
 EngineStatus Engine::status() const {
   EngineStatus all = state_->indexes.status();
   all.marked_keys = state_->marks.size();
-  all.is_catalog_damaged = state_->catalog->is_damaged();
   all.cursors = state_->cursors.size();
   return all;
 }

@@ -35,10 +35,6 @@ struct Schema;
 // A query in MULTI or a script can't pause, so it fails after this many steps.
 inline constexpr size_t kAtomicStepsMax = 2000 * kStepsPerMs;
 
-// The connection that has caused a change. Replication and expiry have none.
-enum class WriterId : uint64_t {};
-inline constexpr WriterId kNoWriter{0};
-
 enum class MemoryUse : uint8_t { query, indexing };
 
 // Something that the engine can give up to free memory.
@@ -61,9 +57,8 @@ class EngineOwner {
  public:
   virtual ~EngineOwner() = default;
 
-  // A change has left something for work(). Both calls come in the middle of that change.
-  virtual void note_deferred() = 0;
-  [[nodiscard]] virtual WriterId current_writer() = 0;
+  // A change has left about `steps` for work(). The call comes in the middle of that change.
+  virtual void note_deferred(size_t steps) = 0;
 
   // See MemoryAccount::Take. It may shed holders, but changes no key.
   [[nodiscard]] virtual bool take_memory(MemoryUse use, size_t bytes, size_t held) = 0;
@@ -99,7 +94,6 @@ struct EngineStatus {
   size_t marked_keys = 0;
   size_t cursors = 0;
   uint64_t builds = 0;  // that have begun since the start
-  bool is_catalog_damaged = false;
 };
 
 class Engine {
@@ -118,17 +112,12 @@ class Engine {
   // For a node without partition 0. The catalog holds until the store gets another one.
   void adopt(std::shared_ptr<const Catalog> catalog);
 
-  // Follows the catalog, indexes marked keys, and links vectors if writers wait. Called at the end
-  // of each turn. It exceeds the budget to keep pace with writers that can't be throttled.
+  // Follows the catalog and indexes marked keys. Called at the end of each turn. It exceeds the
+  // budget if that is needed to keep pace with the writers.
   void follow_writes(Work& work);
   // Also builds indexes, links vectors and frees dropped indexes.
   void work(Work& work);
   [[nodiscard]] bool has_work() const;
-  [[nodiscard]] bool is_building() const;
-
-  // Returns true if the writer must wait for the indexing that it has caused.
-  [[nodiscard]] bool is_throttled(WriterId writer) const;
-  [[nodiscard]] bool has_throttled_writers() const;
 
   // Calls `remove`, and takes the documents of the keys that it changes out at once, so that
   // eviction and expiry see their memory and their time. Returns the bytes of those documents.

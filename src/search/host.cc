@@ -5,7 +5,6 @@
 #include "command/data_context.h"
 #include "search/engine/errors.h"
 #include "search/engine/state.h"
-#include "search/vector/vector_index.h"
 
 namespace quoris::search {
 namespace {
@@ -13,9 +12,9 @@ namespace {
 constexpr size_t kSampledEntryBytesMax = size_t{256} << 10;
 
 // Returns a low estimate, because a build that turns out too large still fails safely. A sample
-// overstates the terms, which later documents share, so the size of the keys caps their part.
+// overstates the terms, which later documents share, so the size of the keys caps the result.
 uint64_t estimate_small_entries(const IndexedKeys& keys,
-                                const std::shared_ptr<const Schema>& schema, bool has_documents,
+                                const std::shared_ptr<const Schema>& schema,
                                 MemoryAccount& account) {
   Index sample(schema, nullptr, &account);
   const size_t empty_bytes = sample.memory();
@@ -34,16 +33,8 @@ uint64_t estimate_small_entries(const IndexedKeys& keys,
     scanned += static_cast<double>(keys.keyspace(i).size()) *
                (cursor == 0 ? 1 : IndexedKeys::fraction_before(cursor));
   }
-  size_t other_bytes =
-      net_growth(sample.memory(), empty_bytes + (has_documents ? sample.documents().memory() : 0));
-  size_t vector_bytes = 0;
-  for (size_t i = 0; i < schema->fields.size(); ++i) {
-    const VectorIndex* const vectors = sample.vectors(i);
-    if (vectors == nullptr) continue;
-    other_bytes = net_growth(other_bytes, vectors->memory());
-    vector_bytes += vectors->record_bytes();
-  }
-  const auto bytes = static_cast<double>(std::min(other_bytes / 2, entry_bytes) + vector_bytes);
+  const auto bytes =
+      static_cast<double>(std::min((sample.memory() - empty_bytes) / 2, entry_bytes));
   return static_cast<uint64_t>(bytes * static_cast<double>(keys.size()) / std::max(scanned, 1.0));
 }
 
@@ -84,23 +75,20 @@ bool require_access(command::DataContext& context, const Schema& schema, KeyAcce
 }
 
 bool require_index_memory(command::DataContext& context,
-                          const std::shared_ptr<const Schema>& schema, size_t first_field) {
+                          const std::shared_ptr<const Schema>& schema) {
   if (context.search() == nullptr || context.is_replayed()) return true;
   Engine& engine = context.search()->engine();
   // An index that was dropped earlier in this turn no longer counts.
   if (context.store().observer() == nullptr) engine.refresh();
   EngineOwner& owner = engine.state().owner;
   const IndexedKeys keys(context.store());
-  const auto added = std::make_shared<Schema>(*schema);
-  added->fields.erase(added->fields.begin(),
-                      added->fields.begin() + static_cast<ptrdiff_t>(first_field));
   DocumentCost cost;
   const size_t bound = keys.memory() * kIndexBytesPerByteMax;
   if (keys.memory() > kSampledEntryBytesMax &&
       !owner.has_room_for({.kept = bound, .working = bound})) {
-    cost = estimate_large_entries(keys, added, engine.query_memory(), context.breath());
+    cost = estimate_large_entries(keys, schema, engine.query_memory(), context.breath());
   }
-  cost.kept += estimate_small_entries(keys, added, first_field > 0, engine.query_memory());
+  cost.kept += estimate_small_entries(keys, schema, engine.query_memory());
   const bool fits = cost.kept <= MemoryNeed::kUncheckedMax ||
                     (owner.has_room_for(cost) && make_room(context.memory(), {.kept = cost.kept}));
   if (!fits) context.reply().error(engine_errors::kDoesNotFit);

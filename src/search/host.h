@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "search/query_settings.h"
 #include "search/work.h"
 
 namespace quoris::command {
@@ -35,7 +34,6 @@ class Host {
   virtual ~Host() = default;
 
   [[nodiscard]] virtual Engine& engine() = 0;
-  [[nodiscard]] virtual QuerySettings query_settings() const = 0;
 
   // Returns an error unless the user has this access to all keys that the index can cover.
   [[nodiscard]] virtual std::string refusal(const Schema& schema, KeyAccess access) = 0;
@@ -47,20 +45,16 @@ class Host {
 
   // False in MULTI, in a script, under TRACE and at the primary of a partition.
   [[nodiscard]] virtual bool may_pause() const = 0;
-  // True in an EXEC that has waited for a build in vain. Its queries don't continue that build.
-  [[nodiscard]] virtual bool has_timed_out() = 0;
   // The budget of this call if the command may pause. It may be spent already.
   [[nodiscard]] virtual Work& slice() = 0;
   // A handler that leaves a value here writes no reply, and is called again in a later turn.
   [[nodiscard]] virtual std::unique_ptr<PausedCommand>& paused() = 0;
 };
 
-// Both return false after an error reply. The second estimates a new index from a sample of keys,
-// or the fields from `first_field` on that are added to an index.
+// Both return false after an error reply. The second estimates a new index from a sample of keys.
 [[nodiscard]] bool require_access(command::DataContext& context, const Schema& schema,
                                   KeyAccess access);
 [[nodiscard]] bool require_index_memory(command::DataContext& context,
-                                        const std::shared_ptr<const Schema>& schema,
-                                        size_t first_field = 0);
+                                        const std::shared_ptr<const Schema>& schema);
 
 }  // namespace quoris::search

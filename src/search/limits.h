@@ -8,8 +8,6 @@ namespace quoris::search {
 inline constexpr size_t kFieldsMax = 1024;
 inline constexpr size_t kDimensionsMax = 32'768;
 
-inline constexpr int kDialectMax = 4;
-
 // The nesting of a query or an expression.
 inline constexpr size_t kDepthMax = 128;
 // The nodes of a query, and also the terms that its wildcards and fuzzy words expand to.

@@ -82,9 +82,6 @@ constexpr auto kSortKey = std::array{kField, choice({}, "direction", kDirections
 constexpr auto kPage =
     std::array{Argument{.name = "offset", .type = ArgumentType::integer}, kCount};
 constexpr auto kRange = std::array{kField, Argument{.name = "min"}, Argument{.name = "max"}};
-constexpr auto kCircle =
-    std::array{kField, Argument{.name = "longitude"}, Argument{.name = "latitude"},
-               Argument{.name = "radius"}, Argument{.name = "unit"}};
 constexpr auto kParameter = std::array{Argument{.name = "name"}, Argument{.name = "value"}};
 constexpr auto kParameters =
     std::array{kCount, clause({}, "parameter", kParameter, Argument::multiple)};
@@ -100,11 +97,8 @@ constexpr auto kSearch = std::array{kIndex,
                                     kQuery,
                                     optional_word("nocontent", "NOCONTENT"),
                                     optional_word("verbatim", "VERBATIM"),
-                                    optional_word("nostopwords", "NOSTOPWORDS"),
                                     optional_word("withscores", "WITHSCORES"),
-                                    optional_word("withsortkeys", "WITHSORTKEYS"),
                                     clause("FILTER", "filter", kRange),
-                                    clause("GEOFILTER", "geofilter", kCircle),
                                     clause("INKEYS", "inkeys", kKeys),
                                     clause("INFIELDS", "infields", kFields),
                                     clause("RETURN", "return", kFields),
@@ -136,6 +130,8 @@ constexpr auto kCursor = std::array{choice({}, "action", kCursorActions, Argumen
 constexpr auto kList = std::array{optional_word("catalog", "CATALOG")};
 constexpr auto kIndexOnly = std::array{kIndex};
 constexpr auto kIndexAndField = std::array{kIndex, kField};
+constexpr auto kConfig =
+    std::array{word("get", "GET"), Argument{.name = "option", .type = ArgumentType::pattern}};
 
 constexpr uint32_t kGrows = command::write | command::denyoom;
 
@@ -207,6 +203,8 @@ constexpr auto kQueryRows = std::array{
         "Returns the names of all indexes, or their encoded definitions for the tools."),
     node_local(row("FT.CURSOR", -4, command::readonly, kCursor, &handle_ft_cursor,
                    "Reads from a cursor of FT.AGGREGATE, or deletes it.")),
+    node_local(row("FT.CONFIG", -3, command::readonly, kConfig, &handle_ft_config,
+                   "Returns the limits and defaults of queries.")),
 };
 
 }  // namespace

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "cluster/bus/links.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/node_numbers.h"
@@ -254,8 +253,6 @@ std::string plan_left(World& world) {
   for (const topology::Member& member : map->members) {
     if (member.departs && !is_vacated(*map, member))
       return fmt::format("{} should have left, but is a member", member.name);
-    if (can_take_data(member) && is_excluded(*map, member.number))
-      return fmt::format("{} is still marked as unfit", member.name);
   }
   const topology::Plan plan = topology::make_plan(*map);
   if (plan.replication) return "the replication factor has not reached its target";

@@ -43,9 +43,4 @@ uint64_t modeled_heap_bytes(server::Node& node) {
   return bytes - bytes_counted_twice(node);
 }
 
-uint64_t modeled_resident_bytes(server::Node& node) {
-  constexpr uint64_t kCodeBytes = 15 * server::kMiB;
-  return kCodeBytes + node.storage().used_memory();
-}
-
 }  // namespace quoris::sim

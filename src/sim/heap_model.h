@@ -12,7 +12,4 @@ namespace quoris::sim {
 // clients, held messages, replication and the send queues of the links.
 [[nodiscard]] uint64_t modeled_heap_bytes(server::Node& node);
 
-// What `memory-limit` applies to: the heap and the code.
-[[nodiscard]] uint64_t modeled_resident_bytes(server::Node& node);
-
 }  // namespace quoris::sim

@@ -6,10 +6,8 @@
 #include <cstdlib>
 
 #include "base/assert.h"
-#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
-#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -85,7 +83,7 @@ Machine::~Machine() { end_life(); }
 
 void Machine::cache_parts() {
   parts_ = {};
-  if (!life_ || is_hidden_) return;
+  if (!life_ || is_second_founder_) return;
   parts_.node = &*life_->node;
   parts_.member = life_->member.get();
   if (parts_.member != nullptr) parts_.control = &parts_.member->control();
@@ -136,7 +134,7 @@ void Machine::start() {
                                                  .where = "--" + name});
     QUORIS_ASSERT(applied.has_value());
   }
-  life->mode = control::marked_start_mode(disk_, kDirectory, std::exchange(next_start_, {}));
+  life->mode = std::exchange(next_start_, {});
   auto directory =
       control::open_data_directory(disk_, rng_, kDirectory, life->mode.is_quarantine());
   if (state_ == State::off) return;
@@ -183,8 +181,6 @@ Status Machine::open_member(Life& life) {
   member::StartConfig config = start_config(life.settings);
   if (installed_ == nullptr) config.token = (uint64_t{options_.index} << 32U) + lives_;
   config.mode = life.mode;
-  config.is_doubtful =
-      world_.shares_data() && control::is_doubtful_directory(disk_, *life.directory);
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),
@@ -241,10 +237,6 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
-      // The operator who wipes a disk here never follows up with REMOVE FORCE.
-      std::erase_if(config.settings, [&settings](const topology::Setting& setting) {
-        return setting.name == topology::kOnDataLossSetting && !settings.is_given(setting.name);
-      });
       return config;
     }
     for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {
@@ -410,7 +402,6 @@ void Machine::wipe() {
   ++wipes_;
   installed_ = nullptr;
   is_second_founder_ = false;
-  is_hidden_ = false;
   cache_parts();
   is_leaving_ = false;
 }

@@ -110,19 +110,11 @@ class Machine final : private server::NodeEdge,
   // The disk is emptied; the next process is a newcomer of the same name. REQUIRES: idle.
   void wipe();
 
-  // Until the disk is emptied again, only clients and peers see its process: node(), member() and
-  // control() are null, and it never serves. Checkers assume one process for each node number.
-  void hide() {
-    is_hidden_ = true;
-    cache_parts();
-  }
-
-  [[nodiscard]] bool is_hidden() const { return is_hidden_; }
-
-  // As hide(). The process also gets no seeds, and so founds a second cluster.
+  // Until the disk is emptied again, its process gets no seeds and so founds a second cluster.
+  // Only clients see such a process: node(), member() and control() are null, and it never serves.
   void start_without_seeds() {
     is_second_founder_ = true;
-    hide();
+    cache_parts();
   }
 
   [[nodiscard]] bool is_second_founder() const { return is_second_founder_; }
@@ -160,8 +152,6 @@ class Machine final : private server::NodeEdge,
   // Its files were damaged or rolled back on purpose, so it may enter quarantine and rejoin once.
   // Otherwise damage fails the start, because a rejoin would hide the bug that caused it.
   void expect_rejoin() { expects_rejoin_ = true; }
-
-  [[nodiscard]] bool expects_rejoin() const { return expects_rejoin_; }
 
   // A process starts, if there is none and the power is on.
   void let_start();
@@ -330,7 +320,7 @@ class Machine final : private server::NodeEdge,
   const Release* installed_ = nullptr;
   StartHook start_hook_;
   std::unique_ptr<Life> life_;
-  CachedParts parts_;  // follows life_ and is_hidden_
+  CachedParts parts_;  // follows life_ and is_second_founder_
   uint64_t lives_ = 0;
   bool is_ready_ = false;
   uint64_t ready_at_us_ = 0;
@@ -341,7 +331,6 @@ class Machine final : private server::NodeEdge,
   bool is_leaving_ = false;
   bool is_kept_down_ = false;
   bool is_second_founder_ = false;
-  bool is_hidden_ = false;
   size_t deployments_ = 0;
   size_t wipes_ = 0;
   control::StartMode next_start_;

@@ -105,9 +105,6 @@ class Observer {
   // The operator has knowingly given up a member's data (a forced REMOVE).
   virtual void on_discarded(NodeNumber /*node*/) {}
 
-  // The machine is about to run that member from an older snapshot of its volume.
-  virtual void on_restored(Machine& /*machine*/, NodeNumber /*node*/) {}
-
   // When it is asked for, and when it has ended.
   virtual void on_proposal(const Proposal& /*proposal*/) {}
 

@@ -486,8 +486,10 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
   if (has("scenario") && !options.shared) {
     return Error{Errc::invalid_argument, "sim: --scenario needs --search or --shared"};
   }
-  if (options.has_follower && scenario_owns_machines(options)) {
-    return contradiction("scenario", "follower", "the platform has its own clients");
+  for (const std::string_view other : {"faults", "follower"}) {
+    if (!has(other) || !scenario_owns_machines(options)) continue;
+    if (other == "faults" ? options.fault_kinds.empty() : !options.has_follower) continue;
+    return contradiction("scenario", other, "the platform has its own faults and clients");
   }
   if (has("seed") && has("seeds")) return contradiction("seed", "seeds", "choose one of them");
   if (has("cluster") && has("alone"))

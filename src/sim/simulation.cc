@@ -27,7 +27,6 @@
 #include "sim/check/map_checker.h"
 #include "sim/check/order_checker.h"
 #include "sim/check/progress_checker.h"
-#include "sim/check/quarantine_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
@@ -120,10 +119,6 @@ class Counter final : public Observer {
     if (event == ProcessEvent::started) ++report_.starts;
   }
 
-  void on_fault(const FaultEvent& fault) override {
-    if (fault.begins) ++report_.faults[static_cast<size_t>(fault.kind)];
-  }
-
   SimReport& report_;
 };
 
@@ -174,7 +169,6 @@ class Run {
   MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
-  QuarantineChecker quarantine_{world_};
   SpreadChecker spread_{world_};
   ReplicationChecker replication_;
   HealthChecker health_{world_, faults_.disturbances()};
@@ -254,8 +248,8 @@ void Run::add_checkers() {
                    {&losses_, &time_, &registers_, &order_, &convergence_, &idle_});
   if (options_.clients > 0) checkers_.push_back(&progress_);
   if (options_.is_cluster()) {
-    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_,
-                                       &health_, &quarantine_});
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_, &health_});
   }
   if (options_.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
@@ -286,8 +280,7 @@ void Run::add_clients() {
                                   .losses = losses_,
                                   .time = time_,
                                   .service = service_,
-                                  .fault_point_hits = fault_points_.hits(),
-                                  .fault_points = fault_points_};
+                                  .fault_point_hits = fault_points_.hits()};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }
@@ -450,8 +443,7 @@ void Run::make_report() {
   report_.simulated_us = world_.now_us();
   look_for_spin();
   report_.network = world_.network().figures();
-  // The driver also counts faults that found no target. The platform has a driver of its own.
-  if (!scenario_owns_machines(options_)) report_.faults = faults_.played();
+  report_.faults = faults_.played();
   report_.promised = progress_.promised();
   report_.kept = progress_.kept();
   if (options_.is_search) report_.configuration = describe_options(options_);

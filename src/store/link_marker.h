@@ -1,15 +1,13 @@
 // The value under kLinkMarkerKey: how far a partition has followed a REPLICAOF source. A standalone
 // node has a marker only while it loads a full sync.
 //
-// Markers are persisted and sent, and older releases refuse one with further fields. So the failure
-// flag is a suffix, which is present only if it is set. Pure.
+// Markers are persisted and sent, and older releases refuse one with further fields. Pure.
 #pragma once
 
 #include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "base/field_codec.h"
 #include "store/link_marker_key.h"
@@ -69,48 +67,15 @@ struct LinkCheckpoint {
 struct LinkMarker {
   LinkPosition position{};
   std::optional<LinkCheckpoint> checkpoint{};
-  bool has_failure = false;  // a command has failed since the full copy began
 
   static constexpr FieldList<&LinkMarker::position, &LinkMarker::checkpoint> kFields{};
 };
-
-inline constexpr std::string_view kLinkFailureSuffix = "!";
-
-// Returns the marker itself, or the one in a message.
-template <class Marked>
-[[nodiscard]] auto& link_marker_of(Marked& value) {
-  if constexpr (requires { value.marker; }) {
-    return value.marker;
-  } else {
-    return value;
-  }
-}
-
-// Like encode_fields(), with the failure flag.
-template <class Marked>
-[[nodiscard]] std::string encode_marked(const Marked& value) {
-  std::string bytes = encode_fields(value);
-  if (link_marker_of(value).has_failure) bytes += kLinkFailureSuffix;
-  return bytes;
-}
-
-// Returns the default value if the bytes are malformed.
-template <class Marked>
-[[nodiscard]] Marked decode_marked(std::string_view bytes) {
-  std::optional<Marked> value = decode_fields<Marked>(bytes);
-  if (!value && bytes.ends_with(kLinkFailureSuffix)) {
-    bytes.remove_suffix(kLinkFailureSuffix.size());
-    value = decode_fields<Marked>(bytes);
-    if (value) link_marker_of(*value).has_failure = true;
-  }
-  return std::move(value).value_or(Marked());
-}
 
 // A keyspace without a marker is at position zero.
 [[nodiscard]] inline LinkMarker link_marker_in(Keyspace& keyspace) {
   const Entry* const entry = keyspace.find(keyspace.hashed(kLinkMarkerKey));
   if (entry == nullptr || entry->type() != Type::string) return {};
-  return decode_marked<LinkMarker>(entry->string().bytes);
+  return decode_fields<LinkMarker>(entry->string().bytes).value_or(LinkMarker());
 }
 
 }  // namespace quoris::store

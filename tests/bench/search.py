@@ -7,14 +7,10 @@
   restart    a restart beside the first build of a graph
   replicas   queries on three nodes beside one, by the busiest node's CPU time
   latency    another client's GET during builds and long queries
-  loads      the same at a primary, while embeddings are loaded by each path
-  unchanged  writes that change no indexed value of a long document
-  tenants    a restart with 600 indexes beside one with a single index
   unindexed  instructions of SET and HSET without an index, beside the previous release
 """
 
 import argparse
-import contextlib
 import os
 import re
 import sys
@@ -27,15 +23,13 @@ from costs import build_previous_release
 from load import cpu_ns, heading, key_name, pipelined, row
 from search_load import (PATIENCE_S, Products, Texts, create, query_cost, ratio_row, send,
                          send_encoded, serving, used_memory, wait_built)
-from search_upkeep import EMBEDDING_SCHEMA, embeddings, in_transactions, tenants, unchanged
 from support.cluster import Cluster  # load.py has set the path
 from support.harness import QUORIS, ROOT, Server, start_oracle, start_quoris
 from support.resp import encode
 
 REDISEARCH = os.path.join(ROOT, "build/peers/root/usr/lib/redis/modules/redisearch.so")
 VECTOR_PARTS = {"vectors", "replaced", "restart"}
-PARTS = {"filters", "text", "replicas", "latency", "loads", "unchanged", "tenants",
-         "unindexed"} | VECTOR_PARTS
+PARTS = {"filters", "text", "replicas", "latency", "unindexed"} | VECTOR_PARTS
 INDEX_BYTES = "bytes of index per document"
 
 
@@ -119,14 +113,6 @@ def replicas(options):
 
 def latency_row(name, server, client, commands):
     """Times GETs until the commands are answered and the index is built."""
-    with timed_gets(name, server):
-        for words in commands:
-            send(client, [words])
-        wait_built(client)
-
-
-@contextlib.contextmanager
-def timed_gets(name, server):
     waits = []
     with server.client() as other:
         def get():
@@ -135,7 +121,9 @@ def timed_gets(name, server):
             waits.append(1000 * (time.monotonic() - began))
 
         with repeating(get, 0.001):
-            yield
+            for words in commands:
+                send(client, [words])
+            wait_built(client)
         get()
     waits.sort()
     row(name, len(waits), *(f"{waits[(len(waits) - 1) * rank // 100]:.1f}"
@@ -160,27 +148,6 @@ def latency(options):
         scan = ("FT.SEARCH", "index", f"*=>[KNN {len(stored)} @v $q]", "NOCONTENT",
                 "PARAMS", 2, "q", search_vectors.blob(stored[0]), "DIALECT", 2)
         latency_row("ranking all vectors", *both, [scan] * 10)
-
-
-def loads(options):
-    heading("GET during a load (goal: p99 under 10 ms)", "requests", "p50 ms", "p99", "longest")
-    writes = embeddings(options.embeddings)
-    cluster = Cluster("--partitions", "1")
-    try:
-        cluster.start(3)
-        cluster.wait_settled()
-        primary, replica, _ = cluster.primary_first()
-        with serving(start_quoris()) as (alone, _):
-            for path, entry, timed in (("one node", alone, alone), ("primary", primary, primary),
-                                       ("replica", replica, primary)):
-                for form, commands in (("pipeline", writes), ("MULTI", in_transactions(writes))):
-                    with timed.client() as client:
-                        create(client, EMBEDDING_SCHEMA)
-                        with timed_gets(f"{form} to {path}", timed):
-                            send_encoded(entry, b"".join(commands))
-                        client.call("FLUSHALL")
-    finally:
-        cluster.remove()
 
 
 class CountedServer(Server):
@@ -225,7 +192,6 @@ def main():
     parser.add_argument("--documents", type=int, nargs="+", default=[100_000, 1_000_000],
                         help="the sizes of filters and text; other parts take the first")
     parser.add_argument("--vectors", type=int, default=60_000)
-    parser.add_argument("--embeddings", type=int, default=12_000, help="for loads")
     parser.add_argument("--queries", type=int, default=300, help="of each kind")
     parser.add_argument("--requests", type=int, default=100_000, help="for unindexed")
     parser.add_argument("--previous", metavar="PROGRAM", type=os.path.abspath,
@@ -239,7 +205,7 @@ def main():
             beside_redisearch(corpus(), options)
     if parts & VECTOR_PARTS:
         search_vectors.measure(parts, options)
-    for part in (replicas, latency, loads, unchanged, tenants, unindexed):
+    for part in (replicas, latency, unindexed):
         if part.__name__ in parts:
             part(options)
 

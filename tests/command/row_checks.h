@@ -54,7 +54,7 @@ class RowChecks {
       {"geohash", "arity is what the argument tree says"},
       {"geopos", "arity is what the argument tree says"},
       {"json.merge", "arity is open as the argument tree is"},
-      {"ft.config|get", "arity is open as the argument tree is"},
+      {"ft.config", "arity is open as the argument tree is"},
       {"psync", "arity is open as the argument tree is"},
       {"migrate", "a pure token has its token"},
       {"migrate", "commands with keys follow them"},

@@ -71,7 +71,7 @@ struct Follower {
   int runs = 0;
   LinkRequest run = [this](std::string& /*reply*/) {
     ++runs;
-    return LinkOutcome::applied;
+    return true;
   };
 };
 

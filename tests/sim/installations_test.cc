@@ -51,7 +51,7 @@ TEST_CASE("installations: those that are queued don't slow the node", "[sim]") {
   fill(world, client, 1'000);
   returning.start();
   // Each look at the clock takes simulated time, so this counts work.
-  CHECK(run_until_healthy(world) < 3'000 * kUsPerMs);
+  CHECK(run_until_healthy(world) < 4'600 * kUsPerMs);
 }
 
 }  // namespace

@@ -7,8 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "persistence/commit_marks.h"
-#include "persistence/paths.h"
 #include "server/routing/shared_data.h"
 #include "tests/fails_with.h"
 #include "tests/sim/runs.h"
@@ -145,12 +143,10 @@ TEST_CASE("message filter: a restarted node waits for publishers that its map la
   publisher.ask(1, "PUBLISH first message");
   run(50);
 
-  // The founder has not yet stored that the joins are committed, and loses its mark of that.
+  // The founder has not yet stored that the joins are committed.
   newcomer.pause();
   world.machine(2).pause();
   founder.kill();
-  REQUIRE(
-      founder.disk().remove(persistence::join(Machine::kDirectory, persistence::kRaftCommitName)));
   run(1);
   founder.start();
   run(100);

@@ -1,24 +1,15 @@
 // The scenarios of src/sim/scenarios/platform.
 #include <catch2/catch.hpp>
 
-#include "sim/scenarios/scenario.h"
-#include "sim/search/swarm.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim::platform_test {
 
 // One round of the action, and the final destruction of a node.
 SimOptions one_round(const std::string& action, const std::string& partitions,
-                     const std::string& nodes = "3", const std::string& faults = "none") {
+                     const std::string& nodes = "3") {
   return options_of({"--search", "--scenario", "platform-" + action, "--nodes", nodes,
-                     "--partitions", partitions, "--time", "10s", "--faults", faults});
-}
-
-SimReport check_passes(const SimOptions& options) {
-  SimReport report = run_simulation(options, 1);
-  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
-  CHECK(report.passed());
-  return report;
+                     "--partitions", partitions, "--time", "10s"});
 }
 
 TEST_CASE("platform: updates and accidents end green and without loss", "[sim]") {
@@ -31,21 +22,10 @@ TEST_CASE("platform: updates and accidents end green and without loss", "[sim]")
       {"outage", "1"},
       {"standby", "1"},
   }));
-  check_passes(one_round(action, partitions));
-}
-
-TEST_CASE("platform: a volume is restored beside random faults", "[sim]") {
-  SimOptions options = one_round("restore", "1", "3", "partition");
-  options.given.insert("appendfsync");  // everysec
-  CHECK(check_passes(options).faults[raw(FaultKind::partition)] > 0);
-}
-
-TEST_CASE("platform: a spare replaces a member in a crash loop", "[sim]") {
-  check_passes(one_round("crash-loop", "1", "4"));
-}
-
-TEST_CASE("platform: full sharded nodes survive a surge update and an outage", "[sim]") {
-  check_passes(one_round(GENERATE("cache", "full"), "8", "4"));
+  const SimOptions options = one_round(action, partitions);
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
 }
 
 TEST_CASE("platform: it fails only with a planted bug", "[sim]") {
@@ -68,31 +48,11 @@ TEST_CASE("platform: it notices a lost write", "[sim]") {
                         one_round("outage", "4"), {.checker = "platform", .words = " 0 times"});
 }
 
-TEST_CASE("platform: the checkers of replication watch it", "[sim]") {
-  if (!kHasPlantedBugs) return;
-  SimOptions options = one_round("clone", "1");
-  options.plant = "data: a reply does not wait for a quorum";
-  CHECK(finds(options, 1, {.checker = "platform", .words = "replication at the first site"}));
-}
-
-TEST_CASE("platform: the search draws it with faults and memory limits", "[sim]") {
-  const SimOptions asked = parse_sim_options({}).value();
-  std::string drawn;
-  for (uint64_t seed = 1; seed <= 3'000; ++seed) {
-    const SimOptions options = draw_options(asked, seed);
-    if (scenario_owns_machines(options)) drawn += describe_options(options);
-  }
-  for (const char* part : {"power_cut", "fault points on", "memory-limit", "volatile-lru"}) {
-    CHECK_THAT(drawn, Catch::Contains(part));
-  }
-  CHECK_THAT(drawn, !Catch::Contains("remove_down"));
-}
-
-TEST_CASE("platform: it refuses a follower", "[sim]") {
+TEST_CASE("platform: it refuses further faults", "[sim]") {
   const Result<SimOptions> options = parse_sim_options(
-      std::vector<std::string>{"--search", "--scenario", "platform", "--follower", "yes"});
+      std::vector<std::string>{"--search", "--scenario", "platform", "--faults", "kill"});
   REQUIRE_FALSE(options);
-  CHECK_THAT(options.error().message, Catch::Contains("its own clients"));
+  CHECK_THAT(options.error().message, Catch::Contains("its own faults"));
 }
 
 }  // namespace quoris::sim::platform_test

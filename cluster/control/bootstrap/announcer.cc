@@ -20,7 +20,6 @@ void Announcer::run(bool has_leader) {
   if (has_leader) correct_addresses();
   declare();
   announce_self();
-  announce_token();
 }
 
 // A member that has accepted a link from this node knows the new secret. A link in the other
@@ -55,27 +54,6 @@ void Announcer::declare() {
   });
 }
 
-std::optional<topology::MapChange> Announcer::missing_token() const {
-  const Member* const self = context_.own_entry();
-  if (self == nullptr) return std::nullopt;
-  return topology::announce_start(context_.map, *self,
-                                  {.boot = self_.file.boot, .tokens = self_.file.tokens});
-}
-
-bool Announcer::awaits_token() const { return !is_token_refused_ && missing_token().has_value(); }
-
-// Follows the boot number at once, because the first lease waits for it.
-void Announcer::announce_token() {
-  const std::optional<topology::MapChange> change = missing_token();
-  if (!change || context_.own_entry()->boot != self_.file.boot || context_.now_us() < token_due_us_)
-    return;
-  token_due_us_ = UINT64_MAX;
-  propose_(*change, [this](const ProposalResult& result) {
-    is_token_refused_ = result.kind == ProposalResult::Kind::refused;
-    token_due_us_ = is_token_refused_ ? context_.now_us() + context_.options.join_refused_us : 0;
-  });
-}
-
 void Announcer::announce_self() {
   const Member* self = context_.own_entry();
   if (self == nullptr || is_announcing_ || context_.now_us() < retry_due_us_) return;
@@ -103,11 +81,14 @@ void Announcer::announce_self() {
              topology::has_slots_mode(context_.map, self_.number) != has_slots_mode_) {
     change = topology::announce_slots_mode(self_.number, has_slots_mode_);
   }
+  if (!change) {
+    change = topology::announce_start(context_.map, *self,
+                                      {.boot = self_.file.boot, .tokens = self_.file.tokens});
+  }
   if (!change) return;
   is_announcing_ = true;
   propose_(*change, [this](const ProposalResult& result) {
     is_announcing_ = false;
-    if (context_.phase == Phase::member) announce_token();
     if (result.kind == ProposalResult::Kind::refused) {
       retry_due_us_ = context_.now_us() + context_.options.join_refused_us;
       context_.log.topic(

@@ -37,15 +37,10 @@ class Announcer {
   // Called periodically on a member.
   void run(bool has_leader);
 
-  // Returns true until the map has this start's token, or has refused it for lack of room.
-  [[nodiscard]] bool awaits_token() const;
-
  private:
   void save_secret();
   void declare();
   void announce_self();
-  [[nodiscard]] std::optional<topology::MapChange> missing_token() const;
-  void announce_token();
   void correct_addresses();
 
   const Context& context_;
@@ -60,11 +55,9 @@ class Announcer {
   std::optional<topology::HostIdentity> host_;
   std::optional<std::vector<topology::Setting>> declaration_;
   uint64_t declare_due_us_ = 0;  // never while a proposal of declare() is pending
-  uint64_t token_due_us_ = 0;    // the same for announce_token()
   uint64_t retry_due_us_ = 0;    // after a refused announcement
   bool is_announcing_ = false;   // a proposal of announce_self() is pending
   bool is_correcting_ = false;   // a proposal of correct_addresses() is pending
-  bool is_token_refused_ = false;
 };
 
 }  // namespace quoris::control

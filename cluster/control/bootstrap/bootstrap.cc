@@ -165,7 +165,6 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
   if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
     return status.error();
   if (decision->kind == Kind::resume) peers_.call_seeds(config_.seeds);
-  peers_.watch_seeds(config_.seeds);
   raft::SnapshotPtr first;
   if (decision->kind == Kind::bootstrap) {
     Result<raft::SnapshotPtr> made = bootstrap_cluster(self_, config_, context_.env.rng, map_);
@@ -247,11 +246,6 @@ Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) 
   }
   if (context_.phase == Phase::joining && report.notice.reason == bus::Refusal::name_in_use) {
     joiner_.on_name_in_use(report.node.number);
-  }
-  // Neither keeps a replacement from joining for long, and the bus has logged them.
-  if (report.notice.reason == bus::Refusal::other_identity ||
-      report.notice.reason == bus::Refusal::name_taken) {
-    return ok();
   }
   if (context_.phase != Phase::joining || !joiner_.is_new_refusal(report.notice.text)) return ok();
   context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,

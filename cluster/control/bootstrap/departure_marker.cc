@@ -1,21 +1,14 @@
 #include "cluster/control/bootstrap/departure_marker.h"
 
-#include "persistence/paths.h"
-
 namespace quoris::control {
 namespace {
 
 std::string marker_path(const std::string& directory, DepartureMarker marker) {
-  return persistence::join(directory, departure_marker_name(marker));
+  if (marker == DepartureMarker::copy) return directory + "/quoris.clone";
+  return directory + (marker == DepartureMarker::left ? "/quoris.left" : "/quoris.removed");
 }
 
 }  // namespace
-
-std::string_view departure_marker_name(DepartureMarker marker) {
-  constexpr std::array<std::string_view, kDepartureMarkers.size()> kNames = {
-      "quoris.left", "quoris.removed", "quoris.clone", "quoris.outdated", "quoris.diverged"};
-  return kNames.at(static_cast<size_t>(marker));
-}
 
 bool has_departure_marker(Disk& disk, const std::string& directory, DepartureMarker marker) {
   return disk.open(marker_path(directory, marker), Disk::Open::read).has_value();

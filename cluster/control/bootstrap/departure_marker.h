@@ -6,25 +6,19 @@
 #include <array>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "base/disk.h"
 
 namespace quoris::control {
 
 enum class DepartureMarker : uint8_t {
-  left,      // quoris.left: CLUSTER LEAVE has completed
-  removed,   // quoris.removed: the node was removed or replaced while it was down
-  copy,      // quoris.clone: the member was found running on another directory
-  outdated,  // quoris.outdated: the node stays in quarantine until it rejoins
-  diverged,  // quoris.diverged: the node stays in quarantine until an operator acts
+  left,     // quoris.left: CLUSTER LEAVE has completed
+  removed,  // quoris.removed: the node was removed or replaced while it was down
+  copy,     // quoris.clone: the member was found running on another directory
 };
 
 inline constexpr std::array kDepartureMarkers = {DepartureMarker::left, DepartureMarker::removed,
-                                                 DepartureMarker::copy, DepartureMarker::outdated,
-                                                 DepartureMarker::diverged};
-
-[[nodiscard]] std::string_view departure_marker_name(DepartureMarker marker);
+                                                 DepartureMarker::copy};
 
 [[nodiscard]] bool has_departure_marker(Disk& disk, const std::string& directory,
                                         DepartureMarker marker);

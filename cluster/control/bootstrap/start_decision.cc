@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/planted.h"
 #include "cluster/topology/node_name.h"
 #include "cluster/topology/split.h"
 #include "persistence/identity.h"
@@ -118,10 +117,6 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   tokens.push_back(config.token);
   if (tokens.size() > bus::kStartTokensMax) tokens.erase(tokens.begin());
   if (config.token == 0) tokens.clear();
-  const topology::Member* const own = known_map.find(self.number);
-  self.has_outrun_tokens = own != nullptr && known_map.members.size() > 1 &&
-                           raw(self.file.boot) >= raw(own->boot) + bus::kStartTokensMax &&
-                           !QUORIS_PLANTED("restore: many starts hide a copy");
   self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
   // The other members may not know a new secret.
   const bool is_alone = stored.map.is_founded() && known_map.members.size() <= 1;

@@ -124,7 +124,6 @@ void HealthMonitor::send_probes(const membership::Gossip& gossip) {
 void HealthMonitor::report() {
   HealthReport own = load_.report();
   own.conditions = conditions_;
-  own.room = room_;
   if (round_ <= syncs_.round + sync_sample_rounds(context_, syncs_.last_us)) {
     own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
     own.awaits_syncs = syncs_.are_awaited;
@@ -195,10 +194,6 @@ void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
 }
 
 void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
-  const auto is_busy = [this](NodeNumber node) {
-    const auto found = reports_.find(node);
-    return found != reports_.end() && found->second.is_busy;
-  };
   for (const auto& [member, peer] : peers_) {
     const bool was_bypassed = health_.bypassed().contains(member);
     const bool needs_relay = was_bypassed || health_.of(member).link != LinkState::responsive;
@@ -218,13 +213,11 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     health_.set_relaying(member, bypasses ? Relaying::all : Relaying::control,
                          {.via = via, .boot = seen->standing.boot});
     if (!bypasses || was_bypassed) continue;
-    const bool is_explained = is_busy(member) || is_busy(context_.self.number);
     context_.log.write(
-        is_explained ? LogLevel::notice : LogLevel::warning,
+        LogLevel::warning,
         "cluster: the replication connection to {} is open, but no data gets through; relaying its "
-        "traffic through another node. {}",
-        name_for_log(context_.map, member),
-        is_explained ? "A long command is the likely cause" : "Check the network and its MTU");
+        "traffic through another node. Check the network and its MTU",
+        name_for_log(context_.map, member));
   }
 }
 
@@ -292,9 +285,6 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
     if (std::max(received.links.size(), received.stuck_nodes.size()) > topology::kNodeNumberMax ||
         !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
       return Error{Errc::corrupt, "HEALTH has an invalid list of nodes"};
-    }
-    if (received.room && received.room->unusual.size() > topology::kUnusualReplicasMax) {
-      return Error{Errc::corrupt, "HEALTH lists too many replicas"};
     }
     received.conditions.resize(std::min(received.conditions.size(), kReportedConditionsMax));
     peer->second.report_round = round_;

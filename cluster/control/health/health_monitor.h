@@ -60,8 +60,6 @@ class HealthMonitor {
   // Sets the conditions that this node's next reports carry.
   void set_conditions(std::vector<ReportedCondition> own) { conditions_ = std::move(own); }
 
-  void set_room(std::optional<topology::RoomReport> own) { room_ = std::move(own); }
-
   [[nodiscard]] const HealthReports& reports() const { return reports_; }
 
   [[nodiscard]] const HealthJudge& judge() const { return judge_; }
@@ -119,7 +117,6 @@ class HealthMonitor {
   LoadMeter load_;
   Syncs syncs_;
   std::vector<ReportedCondition> conditions_;
-  std::optional<topology::RoomReport> room_;
   std::map<NodeNumber, Peer> peers_;
   HealthReports reports_;
   uint64_t round_ = 0;

@@ -4,13 +4,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <vector>
 
 #include "base/conditions/reported.h"
 #include "base/fields.h"
 #include "base/ids.h"
-#include "cluster/topology/room_report.h"
 
 namespace quoris::control {
 
@@ -45,7 +43,6 @@ struct HealthReport {
   // that have told the author so. Such a node's control link to the leader may be blocked too.
   std::vector<NodeNumber> stuck_nodes{};
   std::vector<ReportedCondition> conditions{};  // the author's own; none before 0.5.0
-  std::optional<topology::RoomReport> room{};   // once all members run 0.6.0
 
   [[nodiscard]] bool lists_as_stuck(NodeNumber node) const {
     return std::ranges::find(stuck_nodes, node) != stuck_nodes.end();
@@ -56,10 +53,10 @@ struct HealthReport {
     return found != links.end() && found->peer == peer ? *found : LinkReport{.peer = peer};
   }
 
-  static constexpr FieldList<
-      &HealthReport::links, &HealthReport::cpu_permille, &HealthReport::is_lagging,
-      &HealthReport::is_busy, &HealthReport::sync_us, &HealthReport::awaits_syncs,
-      &HealthReport::stuck_nodes, &HealthReport::conditions, &HealthReport::room>
+  static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
+                             &HealthReport::is_lagging, &HealthReport::is_busy,
+                             &HealthReport::sync_us, &HealthReport::awaits_syncs,
+                             &HealthReport::stuck_nodes, &HealthReport::conditions>
       kFields{};
   static constexpr size_t kFieldsAtFirst = 7;
 };

@@ -49,17 +49,6 @@ Status Quarantine::load(const StartConfig& config) {
   }
   cause_ = config.mode.kind;
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
-  if (cause_ == StartMode::Kind::diverged) {
-    context_.conditions.raise(Condition::history_diverged,
-                              "this node is in quarantine: " + config.mode.cause);
-    context_.conditions.raise(Condition::joining, "this node waits for an operator");
-    context_.log.write(
-        LogLevel::warning,
-        "cluster: this node is in quarantine: {}. Its files may hold writes that the other nodes "
-        "lack, so it waits for an operator: see \"Restored volumes\" in docs/cluster.md",
-        config.mode.cause);
-    return ok();
-  }
   context_.log.write(
       LogLevel::warning,
       "cluster: this node is in quarantine: {}. It changes no file, and rejoins as a "
@@ -71,8 +60,6 @@ Status Quarantine::load(const StartConfig& config) {
 
 bool Quarantine::run() {
   due_us_ = context_.now_us() + kRejoinRoundUs;
-  if (cause_ == StartMode::Kind::diverged && !QUORIS_PLANTED("restore: a diverged node rejoins"))
-    return false;
   std::string obstacle = cluster_obstacle();
   if (obstacle.empty()) {
     const Status committed = commit();
@@ -146,7 +133,7 @@ void Quarantine::on_answer(const bus::Sender& from, const RejoinAnswer& answer) 
 void Quarantine::on_refused(const bus::RefusalReport& report) {
   if (report.began_here || !report.by_peer) return;
   const std::string_view expected = bus::expected_identity(report.notice);
-  if (expected.empty() || expected == bus::kNobodysIdentity) return;
+  if (expected.empty()) return;
   // A copy may have announced its own address before it turned out to be unusable.
   if (!has_moved_) query_.expected_identity = expected;
   const bus::Address& caller = report.node.cluster_address;

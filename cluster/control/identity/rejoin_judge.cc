@@ -15,8 +15,7 @@ namespace quoris::control {
 
 namespace {
 
-std::string_view membership_obstacle(const topology::ClusterMap& map, const RejoinWitness& witness,
-                                     const RejoinQuery& query) {
+std::string_view membership_obstacle(const topology::ClusterMap& map, const RejoinQuery& query) {
   const topology::Member* const member = map.find_name(query.name);
   if (member == nullptr) {
     return topology::was_forgotten(map, query.number, query.boot) ? ""
@@ -24,11 +23,8 @@ std::string_view membership_obstacle(const topology::ClusterMap& map, const Rejo
   }
   if (member->number != query.number) return "another node has taken its name";
   if (member->departs && !topology::is_vacated(map, *member)) return "an operator is removing it";
-  const uint64_t delay_us = healing_delay_us(map, topology::kForgetAfterSetting);
-  const bool is_long_gone = delay_us > 0 && witness.down_us >= delay_us &&
-                            !QUORIS_PLANTED("identity: a moved node never rejoins");
   // A copy elsewhere would take the member's place at that member's next restart.
-  if (member->identity != query.expected_identity && !is_long_gone &&
+  if (member->identity != query.expected_identity &&
       !QUORIS_PLANTED("identity: a node rejoins from another address")) {
     return "no member has reached it at its previous address";
   }
@@ -82,13 +78,9 @@ RejoinVerdict judge_rejoin(const topology::ClusterMap& map, const RejoinWitness&
     return each.number == query.number || topology::supports(each, topology::Feature::healing);
   };
   if (!std::ranges::all_of(map.members, is_current)) obstacle = "a member runs an older release";
-  if (obstacle.empty()) obstacle = membership_obstacle(map, witness, query);
-  if (!obstacle.empty()) return verdict;
-  obstacle = data_obstacle(map, witness);
+  if (obstacle.empty()) obstacle = membership_obstacle(map, query);
+  if (obstacle.empty()) obstacle = data_obstacle(map, witness);
   const topology::Member* const member = map.find_name(query.name);
-  if (member != nullptr && witness.number == witness.leader && !has_live_majorities(map)) {
-    verdict.change = topology::mark_rejoin_blocked(map, *member);
-  }
   if (!obstacle.empty() || member == nullptr || topology::is_rejoining(map, *member) ||
       QUORIS_PLANTED("identity: a rejoin gives up its predecessor")) {
     return verdict;

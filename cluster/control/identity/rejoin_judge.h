@@ -12,7 +12,6 @@ struct RejoinWitness {
   NodeNumber leader{0};
   bool has_lease = false;
   Behind behind{};
-  uint64_t down_us = 0;  // for how long it has seen the asking node's member down
 };
 
 struct RejoinVerdict {

@@ -12,6 +12,9 @@ namespace quoris::control {
 
 namespace {
 
+// A refused node calls again within two seconds (BusOptions::refused_backoff_us).
+constexpr uint64_t kRefusalMemoryUs = 5'000'000;
+
 std::optional<bus::Notice> refuse_second_process(const bus::PeerFacts& peer) {
   if (peer.connected == nullptr) return std::nullopt;
   const bus::Address& here = peer.connected->cluster_address;
@@ -62,6 +65,15 @@ void drop_rumors_of_copies(const bus::Links& links, membership::Piggyback& piggy
            topology::start_count(opinion.boot) > topology::start_count(links.facts(*peer)->boot) &&
            !QUORIS_PLANTED("identity: a rumor replaces a connected member");
   });
+}
+
+bool OutdatedRefusals::add(NodeNumber refuser, const raft::Configuration& configuration,
+                           uint64_t now_us) {
+  expires_us_[refuser] = now_us + kRefusalMemoryUs;
+  std::erase_if(expires_us_, [now_us](const auto& entry) { return entry.second < now_us; });
+  const auto remaining = std::ranges::count_if(
+      configuration.voters, [this](NodeNumber voter) { return !expires_us_.contains(voter); });
+  return static_cast<size_t>(remaining) < configuration.majority();
 }
 
 }  // namespace quoris::control

@@ -9,12 +9,9 @@
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/raft_files.h"
-#include "cluster/topology/room_report.h"
-#include "persistence/commit_marks.h"
 #include "persistence/end_mark.h"
 #include "persistence/journal_files.h"
 #include "persistence/paths.h"
-#include "persistence/reserve.h"
 
 namespace quoris::control {
 
@@ -24,11 +21,9 @@ namespace {
 bool is_member_state(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
-       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName,
-       persistence::kRaftCommitName, persistence::kPartitionCommitsName});
+       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName});
   return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
-         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix) ||
-         name == departure_marker_name(DepartureMarker::outdated);
+         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix);
 }
 
 Result<std::vector<std::string>> list_member_state(Disk& disk, const std::string& directory) {
@@ -48,15 +43,6 @@ uint64_t member_state_bytes(Disk& disk, const std::string& directory) {
     if (const Result<uint64_t> size = (*file)->size()) bytes += *size;
   }
   return bytes;
-}
-
-Status remove_member_state(Disk& disk, const std::string& directory) {
-  const auto names = list_member_state(disk, directory);
-  if (!names) return names.error();
-  for (const std::string& name : *names) {
-    if (Status removed = disk.remove(persistence::join(directory, name)); !removed) return removed;
-  }
-  return ok();
 }
 
 std::optional<topology::ClusterMap> map_in_raft_files(Disk& disk, const std::string& directory) {
@@ -141,27 +127,21 @@ std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk, const std::str
 Status check_room_to_set_aside(Disk& disk, const std::string& directory) {
   const Result<uint64_t> available = disk.free_bytes(directory);
   if (!available) return available.error();
-  uint64_t needed = topology::disk_space_for(0);
-  needed -= std::min(needed, persistence::reserved_bytes(disk, directory));
+  uint64_t needed = member_state_bytes(disk, directory);
   needed -= std::min(needed, member_state_bytes(disk, persistence::join(directory, kSetAsideName)));
   if (*available >= needed) return ok();
   return Error{Errc::no_space,
                fmt::format("the disk needs {} free bytes to keep the old files", needed)};
 }
 
-bool delete_set_aside(Disk& disk, const std::string& directory) {
-  const std::string aside = persistence::join(directory, kSetAsideName);
-  if (member_state_bytes(disk, aside) == 0) return false;
-  // After a failure the disk's condition stays, and the next start tries again.
-  disk.submit([&disk, aside] { return remove_member_state(disk, aside); },
-              [](const Status& /*status*/) {});
-  return true;
-}
-
 Status begin_set_aside(Disk& disk, const std::string& directory, NodeFile file, uint64_t wall_s) {
   const std::string aside = persistence::join(directory, kSetAsideName);
   if (Status made = disk.make_directory(aside); !made) return made;
-  if (Status removed = remove_member_state(disk, aside); !removed) return removed;
+  const auto earlier = list_member_state(disk, aside);
+  if (!earlier) return earlier.error();
+  for (const std::string& name : *earlier) {
+    if (Status removed = disk.remove(persistence::join(aside, name)); !removed) return removed;
+  }
   if (Status kept = write_node_file(disk, aside, file); !kept) return kept;
   file.number = topology::kNoNode;
   file.boot = BootNumber{0};

@@ -33,11 +33,8 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
 [[nodiscard]] std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk,
                                                                     const std::string& directory);
 
-// Fails unless the disk has room for an empty member. The leader checks the room for its replicas.
+// Fails unless the disk can hold the data a second time, in place of an earlier rejoin's files.
 [[nodiscard]] Status check_room_to_set_aside(Disk& disk, const std::string& directory);
-
-// Begins to delete the old files in a job. Returns false if there are none.
-[[nodiscard]] bool delete_set_aside(Disk& disk, const std::string& directory);
 
 // Deletes an earlier rejoin's files. `file` is the member's node file.
 [[nodiscard]] Status begin_set_aside(Disk& disk, const std::string& directory, NodeFile file,

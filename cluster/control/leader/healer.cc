@@ -9,12 +9,10 @@
 #include "base/planted.h"
 #include "cluster/control/leader/healing_checks.h"
 #include "cluster/control/leader/leader_policy.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
-#include "cluster/topology/ring.h"
 
 namespace quoris::control {
 
@@ -36,12 +34,17 @@ std::vector<NodeNumber> dead_members(const HealingFacts& facts, uint64_t delay_u
   return dead;
 }
 
+bool has_replicas_to_vacate(const topology::ClusterMap& map) {
+  return std::ranges::any_of(map.members, [&map](const topology::Member& member) {
+    return is_vacated(map, member) && holds_replicas(map, member.number);
+  });
+}
+
 }  // namespace
 
 std::vector<topology::MapChange> Healer::decide(const HealingFacts& facts) {
   const topology::ClusterMap& map = facts.map;
   if (!map.shares_data() || is_forming(map)) return {};
-  unfit_.observe(map, facts.view, facts.now_us);
   std::vector<topology::MapChange> changes;
   if (tidied_ != map.version) {
     changes = obsolete_healing_records(map);
@@ -54,69 +57,24 @@ std::vector<topology::MapChange> Healer::decide(const HealingFacts& facts) {
         newcomers_.push_back(member.number);
       }
     }
+    if (!has_replicas_to_vacate(map)) move_obstacle_.clear();
     if (!changes.empty()) return changes;
     tidied_ = map.version;
   }
   changes = forget_vacated(facts);
-  if (changes.empty()) changes = review_unfit(map);
   if (changes.empty()) changes = vacate_dead(facts);
   if (changes.empty()) changes = release_newcomers(facts);
   return changes;
 }
 
-bool Healer::expects_replacement(const HealingFacts& facts) const {
-  const topology::ClusterMap& map = facts.map;
-  const auto may_replace = [&map](NodeNumber node) { return may_replace_member(map, node); };
-  const auto is_due_soon = [&](NodeNumber node) {
-    return facts.view.look(node).down_us < kReplaceAfterUs + kHealingRetryUs &&
-           holds_replicas(map, node);
-  };
-  const auto needs_moves = [&map](const topology::Member& member) {
-    return !is_placed(map, member) && holds_replicas(map, member.number);
-  };
-  return std::ranges::any_of(newcomers_, may_replace) &&
-         std::ranges::any_of(dead_members(facts, 1), is_due_soon) &&
-         std::ranges::none_of(map.members, needs_moves) &&
-         !QUORIS_PLANTED("healing: balancing precedes a replacement");
+bool Healer::allows_moves(const HealingFacts& facts, const topology::Plan& batch) {
+  move_obstacle_ = has_replicas_to_vacate(facts.map) && !batch.moves.empty()
+                       ? lack_of_room(facts.map, facts.view, batch)
+                       : std::string();
+  return move_obstacle_.empty();
 }
 
 std::string Healer::take_warning() { return std::exchange(warning_, {}); }
-
-std::vector<NodeNumber> Healer::overdue_members(const HealingFacts& facts) const {
-  const topology::ClusterMap& map = facts.map;
-  const uint64_t delay_us = healing_delay_us(map, topology::kHealAfterSetting);
-  if (delay_us == 0) return {};
-  std::vector<NodeNumber> overdue = dead_members(facts, delay_us);
-  for (const topology::Member& member : map.members) {
-    const NodeNumber node = member.number;
-    const UnfitTimes::Record& record = unfit_.of(node);
-    if (!record.is_unfit || record.unfit_us < delay_us || member.departs) continue;
-    const bool is_due =
-        member.state == topology::MemberState::down
-            ? facts.view.look(node).down_us > 0
-            : !is_marked_unfit(map, node) &&
-                  (holds_replicas(map, node) || facts.configuration.is_voter(node)) &&
-                  !QUORIS_PLANTED("healing: a live member is never replaced");
-    if (is_due && supports(map, topology::Feature::safe_healing)) overdue.push_back(node);
-  }
-  return overdue;
-}
-
-std::vector<topology::MapChange> Healer::review_unfit(const topology::ClusterMap& map) const {
-  const uint64_t delay_us = healing_delay_us(map, topology::kHealAfterSetting);
-  std::vector<topology::MapChange> changes;
-  for (const topology::Member& member : map.members) {
-    const UnfitTimes::Record& record = unfit_.of(member.number);
-    const bool is_marked = is_marked_unfit(map, member.number);
-    const bool keeps_failing = record.outages > 1 && record.unfit_us >= delay_us &&
-                               is_vacated(map, member) &&
-                               supports(map, topology::Feature::safe_healing) &&
-                               !QUORIS_PLANTED("healing: a crash loop gets its replicas back");
-    const bool is_unfit = (is_marked || keeps_failing) && record.fit_us < delay_us;
-    if (is_unfit != is_marked) changes.emplace_back(topology::mark_unfit(member.number, is_unfit));
-  }
-  return changes;
-}
 
 std::vector<topology::MapChange> Healer::vacate_dead(const HealingFacts& facts) {
   const topology::ClusterMap& map = facts.map;
@@ -126,8 +84,10 @@ std::vector<topology::MapChange> Healer::vacate_dead(const HealingFacts& facts) 
   replaced.resize(std::min(replaced.size(), replacements.size()));
   // All go together, because a move waits for every replica that stays.
   std::vector<NodeNumber> due = replaced;
-  for (const NodeNumber node : overdue_members(facts)) {
-    if (std::ranges::count(due, node) == 0) due.push_back(node);
+  if (const uint64_t delay_us = healing_delay_us(map, topology::kHealAfterSetting); delay_us > 0) {
+    for (const NodeNumber node : dead_members(facts, delay_us)) {
+      if (std::ranges::count(due, node) == 0) due.push_back(node);
+    }
   }
   if (due.empty()) vacate_obstacle_.clear();
   if (due.empty() || facts.now_us < retry_us_) return {};

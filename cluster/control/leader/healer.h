@@ -1,4 +1,4 @@
-// Healer: replaces dead and unfit members, and releases newcomers. README.md lists the rules.
+// Healer: replaces dead members, and decides when newcomers are ready. README.md lists the rules.
 //
 // A vacated member counts as removed and never as given up (topology/departures.h), so a wrong
 // guess costs only copying. Pure.
@@ -9,9 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/leader/unfit_times.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/topology/map_change.h"
+
+namespace quoris::topology {
+struct Plan;
+}
 
 namespace quoris::control {
 
@@ -34,19 +37,18 @@ class Healer {
 
   [[nodiscard]] std::vector<topology::MapChange> decide(const HealingFacts& facts);
 
-  // A newcomer is about to replace a member. Balancing would fill it with the wrong partitions.
-  [[nodiscard]] bool expects_replacement(const HealingFacts& facts) const;
+  // Partitions differ in size, so the receivers' room is checked again before each batch of moves.
+  [[nodiscard]] bool allows_moves(const HealingFacts& facts, const topology::Plan& batch);
 
-  // Why a member is not vacated although it is due, or an empty string.
-  [[nodiscard]] const std::string& obstacle() const { return vacate_obstacle_; }
+  // Why a dead member keeps its replicas although it is due, or an empty string.
+  [[nodiscard]] const std::string& obstacle() const {
+    return vacate_obstacle_.empty() ? move_obstacle_ : vacate_obstacle_;
+  }
 
   // Returns, once, the risk that was accepted for a waiting newcomer.
   [[nodiscard]] std::string take_warning();
 
  private:
-  [[nodiscard]] std::vector<NodeNumber> overdue_members(const HealingFacts& facts) const;
-  [[nodiscard]] std::vector<topology::MapChange> review_unfit(
-      const topology::ClusterMap& map) const;
   [[nodiscard]] std::vector<topology::MapChange> vacate_dead(const HealingFacts& facts);
   [[nodiscard]] std::vector<topology::MapChange> forget_vacated(const HealingFacts& facts);
   [[nodiscard]] std::vector<topology::MapChange> release_newcomers(const HealingFacts& facts);
@@ -56,8 +58,8 @@ class Healer {
   LogIndex unreleased_{0};             // the version in which all of them await replicas
   uint64_t retry_us_ = 0;              // when an obstacle is checked again
   std::string vacate_obstacle_;
+  std::string move_obstacle_;
   std::string warning_;
-  UnfitTimes unfit_;
   // Since when this leader has seen each vacated member down and without replicas.
   std::map<NodeNumber, uint64_t> empty_since_us_;
 };

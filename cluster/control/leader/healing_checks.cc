@@ -9,9 +9,7 @@
 #include "base/join_strings.h"
 #include "base/planted.h"
 #include "cluster/control/leader/leader_policy.h"
-#include "cluster/control/leader/room_estimate.h"
 #include "cluster/control/leader/voters.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failure_domains.h"
@@ -26,6 +24,9 @@ namespace {
 
 using membership::Notes;
 using topology::ClusterMap;
+
+// The rest is left for the estimate's error, and for writes during the moves.
+constexpr uint64_t kHealedMemoryPercentMax = 90;
 
 // A slow member counts, because it may merely be far away.
 bool is_dependable(const HealingFacts& facts, const topology::Member& member) {
@@ -83,30 +84,38 @@ VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumb
     return {.obstacle = "a member has a release before 0.5.0, so use CLUSTER REMOVE"};
   }
   if (are_moves_paused(map)) return {.obstacle = "rebalancing is paused"};
-  const ClusterMap after = after_vacating(map, dead);
-  const std::vector<NodeNumber> damaged = damaged_primaries(facts);
-  for (const NodeNumber node : dead) {
-    if (map.find(node)->state != topology::MemberState::down) continue;
-    const std::optional<std::string> risk = data_at_risk(after, damaged, node);
-    if (risk && !QUORIS_PLANTED("healing: a majority is vacated")) return {.obstacle = *risk};
-  }
-  const auto healthy = std::ranges::count_if(map.members, [&](const topology::Member& member) {
-    return is_dependable(facts, member) && std::ranges::count(dead, member.number) == 0;
-  });
+  const auto healthy = std::ranges::count_if(
+      map.members, [&facts](const auto& member) { return is_dependable(facts, member); });
   if (healthy < map.replication_wanted && !QUORIS_PLANTED("healing: too few members remain")) {
     return {.obstacle = fmt::format("only {} healthy members remain for {} replicas", healthy,
                                     map.replication_wanted)};
   }
-  const auto [closed, plan] = RoomEstimate(after, facts.view).fit_plan();
-  const bool has_alternative =
-      plan.blocked == 0 && supports(map, topology::Feature::safe_healing) &&
-      std::ranges::none_of(after.partitions,
-                           [&](const auto& one) { return must_move(after, one); });
-  if (!closed.empty() && !has_alternative) return {.obstacle = describe_shortages(map, closed)};
+  const ClusterMap after = after_vacating(map, dead);
+  const std::vector<NodeNumber> damaged = damaged_primaries(facts);
+  for (const NodeNumber node : dead) {
+    const std::optional<std::string> risk = data_at_risk(after, damaged, node);
+    if (risk && !QUORIS_PLANTED("healing: a majority is vacated")) return {.obstacle = *risk};
+  }
+  const topology::Plan plan = make_plan(after);
+  if (std::string lack = lack_of_room(after, facts.view, plan); !lack.empty()) {
+    return {.obstacle = std::move(lack)};
+  }
   const std::optional<std::string> rack = rack_gaining_majority(after, plan);
   if (!rack || QUORIS_PLANTED("healing: a rack gains a majority")) return {};
   return {.obstacle = fmt::format("rack '{}' gets a majority of the replicas", *rack),
           .is_only_spread = true};
+}
+
+// Returns true if a member already holds that many replicas within that data limit.
+bool fits_on_peer(const ClusterMap& map, const LeaderView& view,
+                  const std::vector<topology::ReplicaCounts>& counts, size_t replicas,
+                  uint64_t maxmemory) {
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (counts[i].now < replicas || !can_take_data(map.members[i])) continue;
+    const auto load = view.look(map.members[i].number).load;
+    if (load && load->maxmemory != 0 && load->maxmemory <= maxmemory) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -119,6 +128,35 @@ VacateCheck check_vacating(const HealingFacts& facts, const std::vector<NodeNumb
   for (const NodeNumber node : dead) names.push_back(facts.map.find(node)->name);
   check.obstacle = fmt::format("replacing {}: {}", join_strings(names, ", "), check.obstacle);
   return check;
+}
+
+std::string lack_of_room(const ClusterMap& map, const LeaderView& view,
+                         const topology::Plan& plan) {
+  if (QUORIS_PLANTED("healing: the receivers' room is ignored")) return {};
+  const std::vector<topology::ReplicaCounts> counts = count_replicas(map, plan);
+  std::vector<std::optional<uint64_t>> memory(map.members.size());
+  for (size_t i = 0; i < memory.size(); ++i) {
+    const MemberView seen = view.look(map.members[i].number);
+    if (seen.load && can_take_data(map.members[i])) memory[i] = seen.load->memory;
+  }
+  const uint64_t replica_bytes = topology::bytes_per_replica(counts, memory);
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (counts[i].planned <= counts[i].now || !can_take_data(map.members[i])) continue;
+    const std::string& name = map.members[i].name;
+    const MemberView seen = view.look(map.members[i].number);
+    if (seen.is_disk_low) return name + " is short of disk space";
+    if (!seen.load) return name + " has not reported its memory yet";
+    if (seen.load->maxmemory == 0 || (seen.flags & Notes::kEvicts) != 0) continue;
+    // The average includes a node's fixed overhead, which is all that an empty node has.
+    const uint64_t needed = (counts[i].now == 0 ? 0 : seen.load->memory) +
+                            (counts[i].planned - counts[i].now) * replica_bytes;
+    if (needed <= seen.load->maxmemory / 100 * kHealedMemoryPercentMax) continue;
+    // Otherwise a full cluster could not replace a machine with an equal one.
+    if (fits_on_peer(map, view, counts, counts[i].planned, seen.load->maxmemory)) continue;
+    return fmt::format("{} would use more than {}% of its memory for data", name,
+                       kHealedMemoryPercentMax);
+  }
+  return {};
 }
 
 bool has_all_majorities(const HealingFacts& facts) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/control/leader/healer.h"
+#include "cluster/topology/planner.h"
 
 namespace quoris::control {
 
@@ -13,9 +14,13 @@ struct VacateCheck {
   bool is_only_spread = false;  // the only obstacle is that a rack would gain a majority
 };
 
-// REQUIRES: `dead` is not empty. It may include live members that are unfit.
+// REQUIRES: `dead` is not empty, and its members are down.
 [[nodiscard]] VacateCheck check_vacating(const HealingFacts& facts,
                                          const std::vector<NodeNumber>& dead);
+
+// Names a node that lacks the memory or disk space for its part of the plan, or returns nothing.
+[[nodiscard]] std::string lack_of_room(const topology::ClusterMap& map, const LeaderView& view,
+                                       const topology::Plan& plan);
 
 // Every partition has a majority that is up, and no takeover waits because of lost writes.
 [[nodiscard]] bool has_all_majorities(const HealingFacts& facts);

@@ -6,8 +6,6 @@
 
 #include "base/conditions/table.h"
 #include "base/planted.h"
-#include "cluster/topology/closed_members.h"
-#include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
@@ -25,14 +23,13 @@ bool may_retire_numbers(const topology::ClusterMap& map, const raft::Raft& raft)
          std::ranges::all_of(raft.configuration().learners, is_member);
 }
 
-void read_health_report(const HealthReport& report, MemberView& view) {
-  const auto has = [&report](Condition condition) {
-    return std::ranges::count(report.conditions, condition_row(condition).name,
-                              &ReportedCondition::name) > 0;
+bool reports_low_disk(const HealthReports& reports, NodeNumber node) {
+  const auto is_about_space = [](const ReportedCondition& condition) {
+    return condition.name == condition_row(Condition::disk_low).name ||
+           condition.name == condition_row(Condition::disk_full).name;
   };
-  view.is_disk_low = has(Condition::disk_low);
-  view.has_unusable_disk = has(Condition::disk_full) || has(Condition::disk_failing);
-  if (report.room) view.room = &*report.room;
+  const auto report = reports.find(node);
+  return report != reports.end() && std::ranges::any_of(report->second.conditions, is_about_space);
 }
 
 }  // namespace
@@ -65,10 +62,7 @@ class LeaderLoop::View final : public LeaderView {
     view.flags = seen->notes.flags;
     view.map_version = LogIndex{seen->notes.map_version};
     view.load = seen->load;
-    const HealthReports& reports = loop_.monitor_.reports();
-    if (const auto found = reports.find(node); found != reports.end()) {
-      read_health_report(found->second, view);
-    }
+    view.is_disk_low = reports_low_disk(loop_.monitor_.reports(), node);
     if (seen->notes_version > 0) view.keys = seen->notes.keys;
     if (node == context.self.number) view.keys = loop_.status_.counts().keys;
     if ((view.flags & membership::Notes::kClockKnown) != 0) {
@@ -184,17 +178,10 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
 
 void LeaderLoop::report_healing() {
   Healer& healer = policy_.healer();
-  const auto report = [this](Condition condition, std::string_view task, const std::string& why) {
-    if (!why.empty() && !context_.conditions.has(condition)) {
-      context_.log.write(LogLevel::warning, "cluster: {} is blocked: {}", task, why);
-    }
-    context_.conditions.set(condition, why);
-  };
-  const std::string& lack = policy_.guard().obstacle();
-  const bool blocks_healing =
-      !lack.empty() && healer.obstacle().empty() && has_replicas_to_vacate(context_.map);
-  report(Condition::heal_blocked, "healing", blocks_healing ? lack : healer.obstacle());
-  report(Condition::rebalance_blocked, "rebalancing", blocks_healing ? std::string() : lack);
+  if (!healer.obstacle().empty() && !context_.conditions.has(Condition::heal_blocked)) {
+    context_.log.write(LogLevel::warning, "cluster: healing is blocked: {}", healer.obstacle());
+  }
+  context_.conditions.set(Condition::heal_blocked, healer.obstacle());
   if (const std::string warning = healer.take_warning(); !warning.empty()) {
     context_.log.write(LogLevel::warning, "cluster: {}. Add a node in another rack", warning);
   }
@@ -238,9 +225,8 @@ NodeNumber LeaderLoop::best_successor(const raft::Raft& raft,
     const Member* member = context_.map.find(voter);
     const MemberView seen = view.look(voter);
     const bool is_here = member != nullptr && member->state == MemberState::up &&
-                         !member->departs && !is_excluded(context_.map, voter) &&
-                         seen.liveness == Liveness::alive && (seen.flags & ~kHarmless) == 0 &&
-                         seen.has_caught_up;
+                         !member->departs && seen.liveness == Liveness::alive &&
+                         (seen.flags & ~kHarmless) == 0 && seen.has_caught_up;
     if (voter == context_.self.number || !is_here || seen.unlinked_us > 0) continue;
     if (best == raft::kNobody || defects(voter) < defects(best)) best = voter;
   }

@@ -7,7 +7,6 @@
 #include "base/planted.h"
 #include "cluster/control/leader/voters.h"
 #include "cluster/topology/client_master.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
@@ -86,11 +85,7 @@ class Decider {
     if (orders_.changes.empty()) orders_.changes = healer.decide(healing_facts());
   }
 
-  void look_at_room(MoveGuard& guard) {
-    if (orders_.changes.empty()) orders_.changes = guard.review(healing_facts());
-  }
-
-  void look_at_partitions(Planning& planning, const Healer& healer, MoveGuard& guard) {
+  void look_at_partitions(Planning& planning, Healer& healer) {
     if (!orders_.changes.empty() || planning.planned == map_.version) return;
     std::vector<topology::PrimaryChoice> choices;
     for (const PartitionIndex partition : topology::without_primary(map_)) {
@@ -107,7 +102,7 @@ class Decider {
     if (topology::are_moves_paused(map_)) {
       orders_.changes = topology::changes_of(topology::make_pause(map_));
     } else if (map_.shares_data()) {
-      if (!plan_moves(planning, healer, guard)) return;
+      if (!plan_moves(planning, healer)) return;
     } else {
       const topology::Plan plan = topology::make_plan(map_);
       orders_.changes = topology::changes_without_data(plan);
@@ -116,20 +111,16 @@ class Decider {
     if (orders_.changes.empty()) planning.planned = map_.version;
     std::erase_if(orders_.changes,
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
-    topology::forget_blocked_rejoiners(map_, orders_.changes);
   }
 
-  void look_at_split(SplitDriver& driver, MoveGuard& guard) {
-    const bool has_room = guard.allows_split(healing_facts());
+  void look_at_split(SplitDriver& driver) {
     if (!topology::is_unsplit(map_) || !orders_.changes.empty()) return;
     const bool are_ready = std::ranges::all_of(map_.members, [this](const Member& member) {
       const MemberView seen = view_.look(member.number);
-      // A member that died just before the last join still looks alive, but lacks the map.
-      return (member.number == self_ || (seen.is_here(member) && !seen.lacks_map)) &&
-             has_loaded(seen) && (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
+      return (member.number == self_ || seen.is_here(member)) && has_loaded(seen) &&
+             (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
     });
-    const bool may_begin = are_ready && has_room && orders_.withhold.empty();
-    if (auto change = driver.decide(map_, may_begin, limits_.now_us)) {
+    if (auto change = driver.decide(map_, are_ready && orders_.withhold.empty(), limits_.now_us)) {
       orders_.changes.push_back(*std::move(change));
     }
   }
@@ -158,7 +149,7 @@ class Decider {
   }
 
   // Returns false if all remaining moves wait for the rate limit, or for room on their receivers.
-  [[nodiscard]] bool plan_moves(Planning& planning, const Healer& healer, MoveGuard& guard) {
+  [[nodiscard]] bool plan_moves(Planning& planning, Healer& healer) {
     size_t at_once = moves_at_once();
     const uint32_t rate = at_once == topology::kAllAtOnce ? 0 : topology::moves_per_second(map_);
     // A rate limit already spaces the moves out.
@@ -168,16 +159,14 @@ class Decider {
     if (allowed == 0 && planning.waited == map_.version) return false;
     if (rate != 0) at_once = std::min(at_once, topology::moves_under_way(map_) + allowed);
     topology::Plan plan = topology::make_plan(map_, at_once);
+    planning.rate.take(plan.moves.size(), rate, limits_.now_us);
     if (!plan.moves.empty()) planning.next_us = limits_.now_us + limits_.between_plans_us;
     // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
-    const size_t wanted = plan.moves.size();
-    if (healer.expects_replacement(healing_facts())) plan.moves.clear();
-    orders_.changes = guard.admit(healing_facts(), plan.moves);
-    if (!orders_.changes.empty()) return true;
-    planning.rate.take(plan.moves.size(), rate, limits_.now_us);
+    const bool has_room = healer.allows_moves(healing_facts(), plan);
+    if (!has_room) plan.moves.clear();
     orders_.changes = topology::changes_of(plan);
-    if (plan.moves.size() < wanted) return !orders_.changes.empty();
+    if (!has_room) return !orders_.changes.empty();
     if (allowed > 0) {
       obsolete_placement_settings(plan);
     } else if (orders_.changes.empty()) {
@@ -285,7 +274,7 @@ class Decider {
     const MemberView seen = view_.look(self_);
     const bool is_stale = member.state == MemberState::stale;
     if (is_unfit(member, seen) || (is_stale && !is_fit(member, seen)) || member.departs ||
-        is_excluded(map_, self_) || (seen.flags & membership::Notes::kLeaving) != 0) {
+        (seen.flags & membership::Notes::kLeaving) != 0) {
       orders_.hand_over = true;
     }
     // The leader needs no liveness check.
@@ -353,8 +342,6 @@ class Decider {
     }
     if (member.state == MemberState::joining) {
       std::ranges::move(topology::mark_joiner(map_, member), std::back_inserter(orders_.changes));
-      std::ranges::move(topology::inherit_placement(map_, member),
-                        std::back_inserter(orders_.changes));
     }
     const Incarnation incarnation = seen.boot == member.boot
                                         ? std::max(member.incarnation, seen.incarnation)
@@ -453,9 +440,8 @@ Orders LeaderPolicy::decide(const topology::ClusterMap& map,
   decider.look_at_links();
   decider.look_at_voters();
   decider.look_at_healing(healer_);
-  decider.look_at_room(guard_);
-  decider.look_at_partitions(planning_, healer_, guard_);
-  decider.look_at_split(split_, guard_);
+  decider.look_at_partitions(planning_, healer_);
+  decider.look_at_split(split_);
   decider.record_client_master(master_);
   return decider.take();
 }

@@ -10,13 +10,11 @@
 
 #include "cluster/control/health/peer_health.h"
 #include "cluster/control/leader/healer.h"
-#include "cluster/control/leader/move_guard.h"
 #include "cluster/control/leader/move_rate.h"
 #include "cluster/control/leader/split_driver.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
-#include "cluster/topology/room_report.h"
 
 namespace quoris::control {
 
@@ -41,8 +39,6 @@ struct MemberView {
   LogIndex map_version{0};   // of the map with which it reported `flags`
   std::optional<membership::Load> load{};
   bool is_disk_low = false;
-  bool has_unusable_disk = false;              // it is failing or full
-  const topology::RoomReport* room = nullptr;  // valid during one decision
 
   // Returns true if the process that the map names is alive and has nearly all of the Raft log.
   [[nodiscard]] bool is_here(const topology::Member& member) const {
@@ -97,8 +93,6 @@ class LeaderPolicy {
 
   [[nodiscard]] Healer& healer() { return healer_; }
 
-  [[nodiscard]] const MoveGuard& guard() const { return guard_; }
-
   // Called when the leader changes.
   void reset() { *this = {}; }
 
@@ -107,7 +101,6 @@ class LeaderPolicy {
   MasterTenure master_;
   SplitDriver split_;
   Healer healer_;
-  MoveGuard guard_;
 };
 
 }  // namespace quoris::control

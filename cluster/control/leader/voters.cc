@@ -4,7 +4,6 @@
 #include <tuple>
 
 #include "base/planted.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/ring.h"
 
@@ -23,15 +22,14 @@ struct VoterTarget {
 };
 
 VoterTarget voter_target(const topology::ClusterMap& map, const std::vector<Location>& locations) {
-  const auto staying = static_cast<size_t>(std::ranges::count_if(
-      map.members, [&map](const auto& member) { return is_placed(map, member); }));
+  const auto staying = static_cast<size_t>(std::ranges::count_if(map.members, topology::is_placed));
   const size_t most = std::max<size_t>(1, voters_wanted(staying));
   // The voters have to tolerate as many node failures as the replicas do.
   const size_t fewest = std::max<size_t>(3, std::min(most, voters_wanted(map.replication_wanted)));
   for (const auto domain : {&Location::rack, &Location::host}) {
     std::vector<size_t> sizes(locations.size());
     for (size_t i = 0; i < locations.size(); ++i) {
-      if (is_placed(map, map.members[i])) ++sizes[locations[i].*domain];
+      if (topology::is_placed(map.members[i])) ++sizes[locations[i].*domain];
     }
     for (size_t count = most; count >= fewest; count -= 2) {
       const VoterTarget target{.count = count, .domain = domain};
@@ -44,25 +42,18 @@ VoterTarget voter_target(const topology::ClusterMap& map, const std::vector<Loca
   return {.count = most};
 }
 
-bool gives_up_vote(const topology::ClusterMap& map, const topology::Member& member) {
-  return member.departs || is_excluded(map, member.number);
-}
-
 class VoterChooser {
  public:
   VoterChooser(const topology::ClusterMap& map, const raft::Configuration& configuration,
                const std::vector<VoterFitness>& fitness, NodeNumber leader)
-      : leader_(*map.find(leader)), leader_departs_(gives_up_vote(map, leader_)) {
+      : leader_(*map.find(leader)) {
     const std::vector<Location> locations = topology::member_locations(map);
     target_ = voter_target(map, locations);
     for (size_t i = 0; i < map.members.size(); ++i) {
-      const Node node{.member = &map.members[i],
-                      .location = locations[i],
-                      .fitness = fitness[i],
-                      .departs = gives_up_vote(map, map.members[i])};
+      const Node node{.member = &map.members[i], .location = locations[i], .fitness = fitness[i]};
       if (configuration.is_voter(node.member->number)) {
         voters_.push_back(node);
-      } else if (node.fitness.is_promotable && !node.departs) {
+      } else if (node.fitness.is_promotable) {
         learners_.push_back(node);
       }
     }
@@ -71,7 +62,7 @@ class VoterChooser {
   [[nodiscard]] std::optional<raft::Change> next_change() const {
     const size_t count = voters_.size();
     const auto lasting = static_cast<size_t>(
-        std::ranges::count_if(voters_, [](const Node& voter) { return !voter.departs; }));
+        std::ranges::count_if(voters_, [](const Node& voter) { return !voter.member->departs; }));
     const Node* outgoing = weakest_voter();
     if (outgoing == nullptr && count == target_.count && lasting == count) {
       outgoing = misplaced_voter();
@@ -84,8 +75,8 @@ class VoterChooser {
     }
     // A leader that departs leaves demotions to its successor: it cannot demote itself, and
     // demoting another voter would leave one too few.
-    if (count == 1 || leader_departs_) return std::nullopt;
-    if (outgoing != nullptr && outgoing->departs) return demote(outgoing);
+    if (count == 1 || leader_.departs) return std::nullopt;
+    if (outgoing != nullptr && outgoing->member->departs) return demote(outgoing);
     if (count > target_.count) {
       const std::optional<raft::Change> change = demote(surplus_voter());
       return change ? change : demote(outgoing);
@@ -100,7 +91,6 @@ class VoterChooser {
     const topology::Member* member = nullptr;
     Location location;
     VoterFitness fitness;
-    bool departs = false;
 
     [[nodiscard]] bool is_down() const { return member->state == topology::MemberState::down; }
   };
@@ -148,12 +138,13 @@ class VoterChooser {
 
   // Prefers a departing voter that is down, because removing a live one could lose the majority.
   [[nodiscard]] const Node* weakest_voter() const {
-    return pick_voter([](const Node& voter) { return voter.departs || voter.fitness.is_long_away; },
-                      [this](const Node& voter) {
-                        const bool departs = voter.departs;
-                        return std::tuple(departs, departs && voter.is_down(),
-                                          has_replacement(voter), crowding(voter, &voter));
-                      });
+    return pick_voter(
+        [](const Node& voter) { return voter.member->departs || voter.fitness.is_long_away; },
+        [this](const Node& voter) {
+          const bool departs = voter.member->departs;
+          return std::tuple(departs, departs && voter.is_down(), has_replacement(voter),
+                            crowding(voter, &voter));
+        });
   }
 
   // A voter whose replacement by a learner would improve the spread.
@@ -191,7 +182,6 @@ class VoterChooser {
   }
 
   const topology::Member& leader_;
-  bool leader_departs_;
   VoterTarget target_;
   std::vector<Node> voters_;
   std::vector<Node> learners_;  // only those that can be promoted

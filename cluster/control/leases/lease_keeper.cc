@@ -39,13 +39,11 @@ uint64_t LeaseKeeper::max_us() const {
   return raft::lengthened(options.election_timeout_us, options.drift_permille);
 }
 
-void LeaseKeeper::renew(const raft::Raft& raft, bool awaits_token) {
+void LeaseKeeper::renew(const raft::Raft& raft) {
   QUORIS_ASSERT(context_.is_taking_part());
   const uint64_t now = context_.now_us();
   renewal_due_us_ = now + context_.options.lease_renew_us;
   if (!may_hold_lease() || context_.phase != Phase::member || !time_.is_known()) return;
-  if (awaits_token && !first_map() && !QUORIS_PLANTED("restore: a lease precedes the token"))
-    return;
   if (raft.is_leader()) {
     const uint64_t until = raft.lease_until_us();
     if (may_grant(raft) && until > now) lease_.take(raft.term(), until, required_map(raft));

@@ -32,8 +32,7 @@ class LeaseKeeper {
 
   void renew_soon() { renewal_due_us_ = 0; }
 
-  // The first lease waits for the start token, which makes all earlier copies outdated.
-  void renew(const raft::Raft& raft, bool awaits_token);
+  void renew(const raft::Raft& raft);
   void on_grant(const bus::Sender& from, const LeaseGrant& grant, const raft::Raft& raft);
 
   // --- the leader -----------------------------------------------------------------------------

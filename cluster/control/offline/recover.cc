@@ -10,12 +10,10 @@
 #include "cluster/control/bootstrap/backup_marker.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
-#include "cluster/control/identity/second_cluster.h"
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/losses.h"
 #include "cluster/topology/map_change.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
@@ -154,22 +152,6 @@ class Rebuilder {
     return holdings;
   }
 
-  void replace_id(std::string id) {
-    apply(retire_cluster_id(map_));
-    map_.id = std::move(id);
-  }
-
-  // The operator knows of the loss. The first takeover has the epoch that the next start begins.
-  void accept_losses() {
-    topology::NewLosses losses;
-    for (size_t i = 0; i < map_.partitions.size(); ++i) {
-      losses[static_cast<PartitionIndex>(i)].epoch = Epoch{raw(map_.partitions[i].epoch) + 1};
-      if (losses.size() < topology::kLossesPerPage && i + 1 < map_.partitions.size()) continue;
-      apply(record_losses(map_, std::exchange(losses, {}), 0));
-      if (const auto acknowledgement = acknowledge_losses(map_)) apply(*acknowledgement);
-    }
-  }
-
  private:
   [[nodiscard]] topology::SeenMember seen(NodeNumber number) const {
     return {.number = number, .boot = map_.find(number)->boot, .version = map_.version};
@@ -292,8 +274,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   rebuilder.give_up_others();
   const Holdings holdings = rebuilder.take_all_partitions();
   if (Status enough = check_holdings(holdings, required); !enough) return enough;
-  rebuilder.accept_losses();
-  rebuilder.replace_id(draw_cluster_id(rng));
+  map->id = draw_cluster_id(rng);
   if (Status sound = topology::check(*map); !sound) return sound;
 
   const raft::Snapshot snapshot{.index = map->version,

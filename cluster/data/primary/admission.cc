@@ -51,7 +51,6 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
         request.is_abridged ? coordinator_->content_of(request.id) : &request.content;
     if (content != nullptr && context_.executor().awaits_memory(content->size())) return false;
   }
-  if (context_.executor().awaits_indexing(request.content, request.is_read)) return false;
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 
@@ -120,7 +119,6 @@ void Admission::serve_deferred() {
         return unanswered - std::min(before, unanswered);
       },
       now_us);
-  excuse_waits_for_indexing();
   if (context_.transfers().is_any_active()) excused_us_ = context_.busy().working_us();
   if (excused_us_ != 0 &&
       context_.busy().working_us() < excused_us_ + context_.timeouts().stalled_queue_us())
@@ -130,23 +128,6 @@ void Admission::serve_deferred() {
     QUORIS_REACHED("data: a request has waited for room in vain");
     context_.refuse(stalled.from, stalled.request);
   }
-}
-
-// A throttled pipeline may take much longer than the request timeout.
-void Admission::excuse_waits_for_indexing() {
-  constexpr uint64_t kNoticesPerTimeout = 8;
-  if (QUORIS_PLANTED("search: a request times out while it waits for an index")) return;
-  deferred_.excuse(
-      [this](NodeNumber /*from*/, const Request& request) {
-        return context_.executor().awaits_indexing(request.content, request.is_read);
-      },
-      [this](NodeNumber from, const Request& request) {
-        context_.answer(from, {.id = request.id,
-                               .attempt = request.attempt,
-                               .outcome = Outcome::pending,
-                               .reply = {}});
-      },
-      context_.now_us(), context_.timeouts().request_us / kNoticesPerTimeout);
 }
 
 bool Admission::can_serve_deferred() const {

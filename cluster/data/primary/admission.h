@@ -68,7 +68,6 @@ class Admission {
   [[nodiscard]] bool is_outdated(const Request& request) const;
   [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
   void drop_earlier_reply(NodeNumber from, const Request& request);
-  void excuse_waits_for_indexing();
   void pass_on(NodeNumber from, Request& request);
 
   Context& context_;

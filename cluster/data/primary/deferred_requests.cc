@@ -1,7 +1,6 @@
 #include "cluster/data/primary/deferred_requests.h"
 
 #include <algorithm>
-#include <set>
 
 #include "base/assert.h"
 
@@ -10,7 +9,7 @@ namespace quoris::data {
 bool DeferredRequests::add(NodeNumber from, std::string_view client, Request&& request,
                            uint64_t now_us) {
   Queue& queue = queues_[{from, std::string(client)}];
-  if (queue.requests.empty()) queue.moved_us = queue.notified_us = now_us;
+  if (queue.requests.empty()) queue.moved_us = now_us;
   if (queue.memory >= kQueueBytesMax) return false;
   queue.memory += memory_of(request);
   memory_ += memory_of(request);
@@ -53,22 +52,6 @@ void DeferredRequests::serve(const Predicate& has_room, const Run& run, uint64_t
     queue.moved_us = now_us;
     last_served_ = next->first;
     next = queue.requests.empty() ? queues_.erase(next) : std::next(next);
-  }
-}
-
-void DeferredRequests::excuse(const Predicate& is_excused,
-                              const std::function<void(NodeNumber, const Request&)>& notify,
-                              uint64_t now_us, uint64_t interval_us) {
-  for (auto& [client, queue] : queues_) {
-    if (now_us < queue.notified_us + interval_us ||
-        !is_excused(client.first, queue.requests.front()))
-      continue;
-    queue.moved_us = queue.notified_us = now_us;
-    std::set<std::pair<PartitionIndex, uint64_t>> lanes;
-    for (auto one = queue.requests.rbegin(); one != queue.requests.rend(); ++one) {
-      if (lanes.emplace(one->where.partition, one->retry ? one->retry->connection : 0).second)
-        notify(client.first, *one);
-    }
   }
 }
 

@@ -53,12 +53,6 @@ class DeferredRequests {
   // Runs queued requests as long as their replies have room. `run` must not call this object.
   void serve(const Predicate& has_room, const Run& run, uint64_t now_us);
 
-  // Keeps the queues whose first request is excused from stalling. Once in each interval, it calls
-  // `notify` for such a queue's last request in each partition.
-  void excuse(const Predicate& is_excused,
-              const std::function<void(NodeNumber, const Request&)>& notify, uint64_t now_us,
-              uint64_t interval_us);
-
   // These remove and return the matching requests, or all requests of the queues that have stalled.
   std::vector<Deferred> take_if(const Predicate& matches);
   std::vector<Deferred> take_stalled(uint64_t now_us, uint64_t stall_us);
@@ -70,7 +64,6 @@ class DeferredRequests {
     std::deque<Request> requests;  // the client's waiting requests; never empty
     size_t memory = 0;
     uint64_t moved_us = 0;
-    uint64_t notified_us = 0;
   };
 
   [[nodiscard]] static size_t memory_of(const Request& request) {

@@ -60,8 +60,6 @@ class Progress {
   // These return the partition's change count at the start of the epoch, and the time of the start.
   [[nodiscard]] uint64_t first() const { return first_; }
 
-  [[nodiscard]] uint64_t newest() const { return replica_.state().position.count; }
-
   [[nodiscard]] uint64_t began_us() const { return began_us_; }
 
   [[nodiscard]] bool has_acknowledged(NodeNumber node, uint64_t count) const {
@@ -71,9 +69,6 @@ class Progress {
   [[nodiscard]] bool is_on_quorum(uint64_t count) const {
     return on_quorum_ > count || QUORIS_PLANTED("data: a reply does not wait for a quorum");
   }
-
-  // Returns the change count that a quorum has acknowledged in this epoch, or 0.
-  [[nodiscard]] uint64_t committed() const { return on_quorum_ > 0 ? on_quorum_ - 1 : 0; }
 
   [[nodiscard]] bool is_on_all(uint64_t count) const;
 

@@ -11,7 +11,6 @@
 #include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -23,7 +22,7 @@ constexpr unsigned kFetchDoublings = 5;
 // After this many failed fetches a result table is no longer a reason to fetch.
 constexpr unsigned kResultsFetchesMax = 2;
 
-// Returns true if the node was given up. A takeover doesn't wait for such a
+// Returns true if the node was removed by force or replaced. A takeover doesn't wait for such a
 // node, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
   const topology::Member* member = map.find(node);
@@ -96,7 +95,6 @@ void Takeover::decide() {
                             ? majority
                             : entry_.replicas.size();
   if (choice.best != NodeNumber{0} && choice.counted >= majority) {
-    if (awaits_restarted()) return;
     if (choice.best == context_.self() && !has_results(choice.best))
       return take_with_results(choice);
     take(choice);
@@ -119,7 +117,10 @@ void Takeover::take_with_results(const Choice& own) {
     QUORIS_REACHED("data: a restarted primary discards changes to get a result table");
     return take(others);
   }
-  if (has_any_results() && waits_for_missing()) return;
+  if (may_get_results()) {
+    if (!wait_until_us_) wait_until_us_ = context_.now_us() + member::timing().result_table_wait_us;
+    if (context_.now_us() < *wait_until_us_) return;
+  }
   take(own);
 }
 
@@ -133,29 +134,17 @@ bool Takeover::may_discard_own(const Choice& others) const {
          others.position.synced == own.position.synced;
 }
 
-bool Takeover::has_any_results() const {
-  return std::ranges::any_of(entry_.replicas,
-                             [this](NodeNumber node) { return has_results(node); });
-}
-
-// If all replicas that have reported come from files, they may all be on restored volumes.
-bool Takeover::awaits_restarted() {
-  return !has_any_results() &&
-         topology::supports(context_.map(), topology::Feature::safe_healing) &&
-         !QUORIS_PLANTED("restore: restarted replicas decide a takeover at once") &&
-         waits_for_missing();
-}
-
-// Returns true, for a limited time, while a replica that is not down has yet to report.
-bool Takeover::waits_for_missing() {
+// Returns true if a replica that has not reported yet may have a result table, and so is worth
+// waiting for. After a restart of the whole cluster no replica has a table, so none is awaited.
+bool Takeover::may_get_results() const {
   const auto is_missing = [this](NodeNumber node) {
     const topology::Member* const member = context_.map().find(node);
     return node != context_.self() && !position_reports_.contains(node) && member != nullptr &&
            member->state != topology::MemberState::down;
   };
-  if (std::ranges::none_of(entry_.replicas, is_missing)) return false;
-  if (!wait_until_us_) wait_until_us_ = context_.now_us() + member::timing().result_table_wait_us;
-  return context_.now_us() < *wait_until_us_;
+  return std::ranges::any_of(entry_.replicas, is_missing) &&
+         std::ranges::any_of(entry_.replicas,
+                             [this](NodeNumber node) { return has_results(node); });
 }
 
 // Returns true if only removed nodes have not answered, and at least half of the replicas are known
@@ -169,26 +158,7 @@ bool Takeover::is_held_by_damage() const {
   return phase_ == Phase::gathering && choose(false).damaged > 0;
 }
 
-topology::LossKind Takeover::loss_kind() const {
-  using topology::LossKind;
-  bool is_forced = false;
-  size_t partial = 0;
-  for (const NodeNumber node : entry_.replicas) {
-    const auto report = position_reports_.find(node);
-    if (node == context_.self() || report != position_reports_.end()) {
-      const ReplicaState& state = node == context_.self() ? replica_.state() : report->second.state;
-      if (state.completeness == Completeness::partial) ++partial;
-      continue;
-    }
-    const topology::Member* const member = context_.map().find(node);
-    is_forced = member != nullptr && is_removed_by_force(context_.map(), *member);
-    if (!is_forced) return LossKind::replicas;
-  }
-  if (is_forced) return LossKind::acknowledged;
-  return partial > entry_.replicas.size() / 2 ? LossKind::replicas : LossKind::log_tails;
-}
-
-// Continues with the best replica, and records that writes may be lost. This is the last
+// Continues the takeover with the best replica, and logs that writes may be lost. This is the last
 // resort, when no majority surely has all acknowledged writes and no other replica will answer.
 void Takeover::choose_the_rest(size_t lacking) {
   if (replica_.state().claim != Position())
@@ -202,8 +172,8 @@ void Takeover::choose_the_rest(size_t lacking) {
       entry_.replicas, [this](NodeNumber node) { return is_gone(context_.map(), node); }));
   const bool is_lost = choice.best != NodeNumber{0} || had_data ||
                        replica_.state().claim != Position() || gone > entry_.replicas.size() / 2;
+  may_have_lost_ = may_have_lost_ || lacking > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) {
-    if (!context_.losses().record(index_, {.epoch = entry_.epoch, .kind = loss_kind()})) return;
     ++context_.stats().losses;
     const bool is_partial =
         choice.best == NodeNumber{0} && context_.replica_store().size(index_) > 0;
@@ -216,7 +186,6 @@ void Takeover::choose_the_rest(size_t lacking) {
                     is_partial ? "a partial replica, which may hold only some keys of a transaction"
                                : "the most up-to-date remaining replica"));
   }
-  may_have_lost_ = may_have_lost_ || lacking > entry_.replicas.size() / 2;
   if (choice.best != NodeNumber{0}) return take(choice);
   // No replica has ever had data, or all data is gone.
   phase_ = Phase::complete;

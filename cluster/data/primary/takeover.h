@@ -14,7 +14,6 @@
 #include <optional>
 
 #include "cluster/data/replica/replica.h"
-#include "cluster/topology/losses.h"
 
 namespace quoris::data {
 
@@ -71,12 +70,9 @@ class Takeover {
   [[nodiscard]] Choice choose(bool with_truncated, bool with_own = true) const;
   [[nodiscard]] bool has_results(NodeNumber node) const;
   [[nodiscard]] bool may_discard_own(const Choice& others) const;
-  [[nodiscard]] bool has_any_results() const;
-  [[nodiscard]] bool awaits_restarted();
-  [[nodiscard]] bool waits_for_missing();
+  [[nodiscard]] bool may_get_results() const;
   void take_with_results(const Choice& own);
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
-  [[nodiscard]] topology::LossKind loss_kind() const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
 
@@ -89,7 +85,7 @@ class Takeover {
   NodeNumber source_{0};  // the node whose replica is being copied
   bool may_have_lost_ = false;
   unsigned failed_fetches_ = 0;
-  std::optional<uint64_t> wait_until_us_;  // see waits_for_missing()
+  std::optional<uint64_t> wait_until_us_;  // ends the wait for a replica with a result table
 };
 
 }  // namespace quoris::data

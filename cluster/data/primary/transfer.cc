@@ -51,16 +51,7 @@ void Transfer::advance_handover() {
   // Hand over only when a quorum has every answered write: a write at ONE may exist only here.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
   // The second half of the pause is left for the map change.
-  const uint64_t until_us = pause_until_us_ - member::timing().transfer_pause_us / 2;
-  if (awaits_vote(until_us)) return;
-  // If the next primary missed a change, this node would need a Merkle resync. The outcome of a
-  // prepared batch will be one, and no reply waits for those of background work.
-  if (locks_.is_held() && !locks_.awaits_vote() && context_.now_us() < until_us &&
-      !QUORIS_PLANTED("transactions: a handover ignores a prepare record"))
-    return;
-  if (!progress_.is_on_quorum(progress_.newest()) && context_.now_us() < until_us &&
-      !QUORIS_PLANTED("data: a handover leaves background changes behind"))
-    return;
+  if (awaits_vote(pause_until_us_ - member::timing().transfer_pause_us / 2)) return;
   hands_over_ = false;
   const auto& report_drained = context_.parts().report_drained;
   if (is_pausing_ && report_drained) report_drained(index_, entry_.epoch);

@@ -3,7 +3,7 @@
 //
 // Before another node becomes the primary, new requests are paused until all open ones are
 // answered, so that the new epoch interrupts none. A batch of transactions that holds locks gets
-// time to vote, and before a handover also to end.
+// time to vote.
 // docs/internals/rebalancing.md, "Moves".
 #pragma once
 

@@ -40,27 +40,25 @@ void Replica::restore(const ReplicaState& state, bool is_truncated) {
   state_ = state;
   if (QUORIS_PLANTED("data: a lost end is not noticed")) is_truncated = false;
   installation_ = Installation::find(context_.replica_store(), context_.staging(), index_);
-  if (is_truncated) {
-    // A restored snapshot looks like a power cut, and may lack whole epochs, or the whole replica.
-    if (state_.is_complete()) state_.completeness = Completeness::truncated;
-    state_.claim = kMaxPosition;
-    if (QUORIS_PLANTED("restore: a doubtful replica claims only its epoch")) {
-      state_.claim.synced = state_.position.synced;
-    }
-  }
-  if (installation_ != nullptr) return go_on_installing();
-  if (!is_truncated || !state.is_complete()) return;
+  if (installation_ != nullptr) return go_on_installing(is_truncated);
+  if (!is_truncated || !state_.is_complete()) return;
+  state_.lose(Completeness::truncated,
+              {.synced = state_.position.synced, .count = kMaxPosition.count});
   if (QUORIS_PLANTED("data: a lost end is not written down")) return;
   persist_state();
 }
 
 // Resumes an installation that a restart has interrupted.
-void Replica::go_on_installing() {
+void Replica::go_on_installing(bool is_truncated) {
   ReplicaState target = installation_->target();
   // If the replica acknowledged changes beyond the resync's position, mark it as truncated.
   if (state_.claim > target.position) {
     target.lose(Completeness::truncated, state_.claim);
     target.claim = std::max(target.claim, state_.claim);
+  }
+  if (is_truncated && target.is_complete()) {
+    target.lose(Completeness::truncated,
+                {.synced = target.position.synced, .count = kMaxPosition.count});
   }
   resume_installation(target);
 }

@@ -66,12 +66,6 @@ class Replica {
   // Returns true while the replica is receiving or installing a resync.
   [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
 
-  // Returns the share of the primary's data that is known to be here, from 0 to 1.
-  [[nodiscard]] double received_share() const {
-    if (resync_ != nullptr) return resync_->covered.share();
-    return is_in_sync_ || installation_ != nullptr ? 1 : 0;
-  }
-
   // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
   // resync writes to it directly instead of staging the data.
   [[nodiscard]] bool applies_changes() const {
@@ -118,8 +112,6 @@ class Replica {
   void on_changes_dropped(NodeNumber primary);
 
   // --- resync ------------------------------------------------------------------------------------
-  // Returns true if a message belongs to the resync that this replica has last asked for.
-  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
   void on_tail(const TailChange& change, NodeNumber sender);
   void on_size(const ResyncSize& size, NodeNumber sender);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
@@ -211,6 +203,8 @@ class Replica {
     uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
   };
 
+  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
+
   [[nodiscard]] bool has_descent_work() const {
     return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
   }
@@ -256,7 +250,7 @@ class Replica {
   void note_repaired();
   void leave_resync();
   void give_up_installation();
-  void go_on_installing();
+  void go_on_installing(bool is_truncated);
   void resume_installation(const ReplicaState& target);
   void arrive();
   [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);

@@ -25,10 +25,6 @@ constexpr size_t kChangesAtOnce = 1'000;
 // The cost of installing one batch, in key lookups.
 constexpr size_t kLookupsPerBatch = 8'000;
 
-// The cost of writing or skipping a batch in the installation file.
-constexpr size_t kLookupsPerFileAccess = 16;
-constexpr size_t kFileBytesPerLookup = 32;
-
 }  // namespace
 
 // Stages or applies mutations of the resync. Returns false if that has ended the resync.
@@ -179,9 +175,6 @@ Replica::Worked Replica::continue_installation(NodeNumber primary) {
     tombstones_.reset();
   }
   if (progress == Installation::State::going_on) {
-    const std::optional<size_t> bytes = installation_->file_only_bytes();
-    if (bytes && !QUORIS_PLANTED("data: each access to an installation file takes a turn"))
-      return {.lookups = kLookupsPerFileAccess + *bytes / kFileBytesPerLookup};
     // A batch has fewer keys than bytes, so a turn can take several under a small limit.
     return {.lookups = std::clamp<size_t>(context_.staging().limit(), 1, kLookupsPerBatch)};
   }

@@ -69,10 +69,6 @@ class Covered {
 
   [[nodiscard]] size_t leaves() const { return is_covered_.size(); }
 
-  [[nodiscard]] double share() const {
-    return 1 - static_cast<double>(open_) / static_cast<double>(leaves());
-  }
-
   [[nodiscard]] bool is_all() const { return open_ == 0; }
 
   [[nodiscard]] bool has(uint32_t leaf) const { return is_covered_[leaf]; }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.h"
 #include "cluster/data/partition.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -13,20 +13,9 @@ namespace {
 // The most concurrent resyncs to one node. More would only compete for the same link.
 constexpr size_t kResyncsPerNodeMax = 4;
 
-// A request may wait for a whole slice, so slices are this much smaller if there are clients.
-constexpr size_t kClientSliceDivisor = 4;
-constexpr uint8_t kClientTicks = 2;
-
-// One turn without a command doesn't show that the node is idle: it may have sent replies.
-constexpr uint8_t kTurnsUntilIdle = 2;
-
-// Resyncs earn this share of the CPU time of all other work. Writing their messages to the socket
-// counts as other work, and brings them to about a quarter of the total.
-constexpr int64_t kResyncCreditPercent = 28;
-
-// The most that credit adds to a turn. Lower limits reduce the share between very long turns.
-constexpr int64_t kResyncCreditMaxNs = 4'000'000;
-constexpr size_t kCreditedSlicesMax = 16;
+// While clients are active, resyncs use only 1/kSlicesOfTurn of their budget at a time and then
+// pause. The pause grows with the number of commands in the last tick.
+constexpr size_t kSlicesOfTurn = 4;
 
 }  // namespace
 
@@ -68,53 +57,35 @@ void ResyncScheduler::note_work(PartitionIndex partition) {
 
 size_t ResyncScheduler::slice_bytes() const {
   const size_t bytes = parts_.resyncs.bytes_at_once;
-  return client_ticks_ == 0 ? bytes : std::max<size_t>(bytes / kClientSliceDivisor, 1);
+  return pause_us_ == 0 ? bytes : std::max<size_t>(bytes / kSlicesOfTurn, 1);
 }
 
-bool ResyncScheduler::request_slice() {
-  if (busy_turns_ == 0 || credit_ns_ > 0 ||
-      QUORIS_PLANTED("data: a resync never yields to clients"))
-    return true;
-  if (!QUORIS_PLANTED("data: a resync leaves idle time unused")) has_work_ = true;
-  return false;
+size_t ResyncScheduler::slice_lookups() const {
+  return std::max<size_t>(parts_.resyncs.lookups_per_turn / kSlicesOfTurn, 1);
+}
+
+// The pause is proportional to the work done, up to four times the usual pause.
+void ResyncScheduler::note_resync_work(size_t lookups) {
+  if (pause_us_ == 0) return;
+  const size_t slice = slice_lookups();
+  lookups_left_ -= std::min(lookups_left_, lookups);
+  const uint64_t pause_us = pause_us_ * std::min(lookups, 4 * slice) / slice;
+  next_slice_us_ = std::max(next_slice_us_, parts_.now_us()) + pause_us;
 }
 
 void ResyncScheduler::tick() {
-  if (client_ticks_ > 0) --client_ticks_;
-}
-
-void ResyncScheduler::track_clients() {
-  if (std::exchange(has_command_, false)) {
-    busy_turns_ = kTurnsUntilIdle;
-    client_ticks_ = kClientTicks;
-  } else if (busy_turns_ > 0) {
-    --busy_turns_;
-  }
-}
-
-int64_t ResyncScheduler::take_cpu_ns() {
-  const uint64_t now_ns = parts_.cpu_ns();
-  return static_cast<int64_t>(now_ns - std::exchange(cpu_ns_, now_ns).value_or(now_ns));
+  pause_us_ = std::min(std::exchange(commands_, 0) * member::timing().resync_pause_per_command_us,
+                       member::timing().resync_pause_max_us);
 }
 
 void ResyncScheduler::run(PartitionSet& advanced) {
   has_work_ = false;
-  track_clients();
-  if (working_.empty() || busy_turns_ == 0) {
-    credit_ns_ = 0;
-    cpu_ns_.reset();
-  } else {
-    credit_ns_ = std::clamp(credit_ns_ + take_cpu_ns() * kResyncCreditPercent / 100,
-                            -kResyncCreditMaxNs, kResyncCreditMaxNs);
-  }
-  run_slices(advanced);
-}
-
-void ResyncScheduler::run_slices(PartitionSet& advanced) {
+  if (working_.empty()) return;
+  if (pause_us_ != 0) lookups_left_ = parts_.now_us() >= next_slice_us_ ? slice_lookups() : 0;
   size_t done = 0;
   size_t idle = 0;
   while (idle < working_.size()) {
-    if (done >= parts_.resyncs.lookups_per_turn * (credit_ns_ > 0 ? kCreditedSlicesMax : 1)) {
+    if (done >= parts_.resyncs.lookups_per_turn) {
       has_work_ = true;
       return;
     }
@@ -124,7 +95,6 @@ void ResyncScheduler::run_slices(PartitionSet& advanced) {
     const size_t step = partition.work();
     done += step;
     if (step > 0) advanced.add(index);
-    if (step > 0 && busy_turns_ > 0) credit_ns_ -= take_cpu_ns();
     if (partition.replica().has_work()) {
       working_.push_back(index);
       idle = step > 0 ? 0 : idle + 1;

@@ -1,14 +1,13 @@
 // ResyncScheduler: decides when the resyncs of all partitions run, and how fast.
 //
-// Resyncs run in slices between the requests of clients, and partitions take turns. They use all
-// idle time, and about a quarter of the CPU time while clients keep the node busy. Only a few
-// resyncs to one node run at a time; the others wait in a queue.
+// Resyncs run in slices between the requests of clients, and partitions take turns. While clients
+// are active the slices are smaller, and each is followed by a pause. Only a few resyncs to one
+// node run at a time; the others wait in a queue.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <set>
 #include <vector>
 
@@ -41,12 +40,14 @@ class ResyncScheduler {
   // Schedules calls of Partition::work() until the partition has no work left.
   void note_work(PartitionIndex partition);
 
-  // Called for each client command on this node.
-  void note_command() { has_command_ = true; }
+  // Counts a client command on this node. Resyncs slow down while clients are active.
+  void note_command() { ++commands_; }
 
-  // Returns false while clients have precedence. The scheduler then asks for another turn.
-  [[nodiscard]] bool request_slice();
+  // Returns false while resyncs are paused to leave time for clients.
+  [[nodiscard]] bool may_resync() const { return pause_us_ == 0 || lookups_left_ > 0; }
 
+  // Charges resync work, measured in key lookups, to the current budget.
+  void note_resync_work(size_t lookups);
   // Returns how many bytes of values a resync may send at a time.
   [[nodiscard]] size_t slice_bytes() const;
 
@@ -62,10 +63,7 @@ class ResyncScheduler {
     std::set<PartitionIndex> begun;  // resyncs that were started; some may have ended since
   };
 
-  void track_clients();
-  // Returns the CPU time since the last call in this busy period.
-  [[nodiscard]] int64_t take_cpu_ns();
-  void run_slices(PartitionSet& advanced);
+  [[nodiscard]] size_t slice_lookups() const;
 
   const ReplicatorParts& parts_;
   const Peers& peers_;
@@ -74,11 +72,10 @@ class ResyncScheduler {
   std::deque<PartitionIndex> working_;
   std::vector<bool> is_working_;  // whether each partition is in `working_`
   bool has_work_ = false;
-  bool has_command_ = false;  // since the last run()
-  uint8_t busy_turns_ = 0;    // the node is idle after this many turns without a command
-  uint8_t client_ticks_ = 0;  // slices stay small for this many ticks
-  int64_t credit_ns_ = 0;     // the CPU time that resyncs may use while the node is busy
-  std::optional<uint64_t> cpu_ns_;
+  uint32_t commands_ = 0;  // client commands since the last tick
+  uint64_t pause_us_ = 0;  // the pause after each slice of work; 0 if no clients are active
+  uint64_t next_slice_us_ = 0;
+  size_t lookups_left_ = 0;  // the remaining budget of the current slice of work
 };
 
 }  // namespace quoris::data

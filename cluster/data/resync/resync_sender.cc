@@ -289,9 +289,10 @@ size_t ResyncSender::work() {
     }
     const bool is_throttled =
         !is_urgent_ && resync.credit < context_.resync_sizes().lookups_per_turn;
-    if (is_throttled && !context_.scheduler().request_slice()) continue;
+    if (is_throttled && !context_.scheduler().may_resync()) continue;
     const size_t done = continue_resync(to, resync);
     if (done == 0) continue;
+    if (is_throttled) context_.scheduler().note_resync_work(done);
     resync.credit -= std::min(resync.credit, done);
     const bool has_renamed =
         !resync.renamed.keys().empty() && !QUORIS_PLANTED("data: a resync skips renames");

@@ -42,7 +42,6 @@ bool Installation::is_queued() const {
 
 Installation::State Installation::step(ReplicaState& state, int64_t now_ms) {
   if (!area_.has_log_room()) return State::waiting;
-  file_only_bytes_.reset();
   replica_store_.begin();
   State progress = State::going_on;
   if (is_promised_) {
@@ -89,7 +88,6 @@ Installation::State Installation::write_file(ReplicaState& state, int64_t now_ms
   if (!batches_->empty()) {
     const Result<StagedBatch> batch = batches_->pop();
     if (!batch) return fail(batch.error());
-    file_only_bytes_ = batch->bytes.size();
     const Status appended = writer_->append(*batch);
     return appended ? State::going_on : fail(appended.error());
   }
@@ -138,10 +136,7 @@ Installation::State Installation::install(ReplicaState& state, int64_t now_ms) {
   const bool is_applied = kind == StagedKind::removals && record->next <= removed_;
   removed_ = std::max(removed_, record->next);
   if (removes_early) area_.note_progress();
-  if (removes_early && bytes.empty()) {
-    file_only_bytes_ = 0;
-    return State::going_on;
-  }
+  if (removes_early && bytes.empty()) return State::going_on;
   if (!is_applied && !replica_store_.apply(index_, bytes)) return State::failed;
   area_.note_logged(bytes.size());
   if (!removes_early || QUORIS_PLANTED("data: an installation drops writes to remove keys early")) {

@@ -39,9 +39,6 @@ class Installation {
   // the commit record leaves the replica unchanged. A later one leaves it partial.
   [[nodiscard]] State step(ReplicaState& state, int64_t now_ms);
 
-  // Returns how many bytes the last step has written to the file, if it has changed no keys.
-  [[nodiscard]] std::optional<size_t> file_only_bytes() const { return file_only_bytes_; }
-
   // Returns true once the commit record is logged. From then on the installation has to finish.
   [[nodiscard]] bool is_promised() const { return is_promised_; }
 
@@ -104,7 +101,6 @@ class Installation {
   uint64_t removed_ = 0;  // all removals before this position are applied
   size_t old_memory_;     // of the partition's keys
   std::optional<uint64_t> unreadable_since_us_;
-  std::optional<size_t> file_only_bytes_;
   bool is_promised_ = false;
 };
 

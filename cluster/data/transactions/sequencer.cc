@@ -113,7 +113,7 @@ void Sequencer::tick() {
   if (awaited_change_) return;
   commits_.deliver();
   sender_.ping(batch_id(epoch_, last_number_));
-  if (!batch_ && !own().leadership().is_handing_over()) commits_.clean_up();
+  if (!batch_) commits_.clean_up();
 }
 
 bool Sequencer::is_durable() const {

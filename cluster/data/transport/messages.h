@@ -108,13 +108,6 @@ struct Acknowledgements {
   static constexpr FieldList<&Acknowledgements::all> kFields{};
 };
 
-// The changes that a quorum has, from their primary. Needs Feature::safe_healing.
-struct CommitPositions {
-  std::vector<Acknowledged> all;
-
-  static constexpr FieldList<&CommitPositions::all> kFields{};
-};
-
 // Changes for the receiver were dropped because its send queue was full.
 struct ChangesDropped {
   static constexpr FieldList<> kFields{};
@@ -703,7 +696,7 @@ using Item =
                  TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
                  ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
                  Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery,
-                 TransferNotice, ResyncSize, CommitPositions>;
+                 TransferNotice, ResyncSize>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

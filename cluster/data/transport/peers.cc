@@ -25,10 +25,6 @@ constexpr size_t kPeerBytesOfTurn = size_t{1} << 20;
 // limit is not enough, because one megabyte may hold very many elements.
 constexpr uint64_t kStoreWorkOfTurn = 40'000;
 
-// The same for the values of resyncs, which take about a millisecond to store. With a lower limit,
-// the peer's other messages would wait behind them for more turns.
-constexpr size_t kResyncBytesOfTurn = size_t{96} << 10;
-
 bool is_stalled_by_fault(Peers::Peer& peer) {
   constexpr uint8_t kStalledTicks = 2;
   if (peer.stalled_ticks == 0 && peer.pipe.change_bytes() > 0 &&
@@ -125,7 +121,6 @@ void Peers::flush(LogIndex map) {
   const bool has_ticked = std::exchange(has_ticked_, false);
   for (auto& [node, peer] : peers_) {
     peer.received_bytes = 0;
-    peer.resync_bytes = 0;
     peer.pipe.note_time(now_us);
     if (is_stalled_by_fault(peer)) continue;
     // Delay a frame that carries only an acknowledgement until a tick, to avoid waking the peer.
@@ -163,8 +158,7 @@ void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   while (!peer.held.empty() && peer.held.front().map <= map && peer.delay_ticks == 0) {
     if (holds_large_items_ && peer.pipe.has_begun_item()) return;
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
-    if (peer.received_bytes > kPeerBytesOfTurn || peer.resync_bytes >= kResyncBytesOfTurn ||
-        (is_long && peer.received_bytes > 0)) {
+    if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
       has_work_ = true;
       return;
     }

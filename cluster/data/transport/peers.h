@@ -42,7 +42,6 @@ class Peers {
     uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding
     std::deque<Frame> held;
     size_t received_bytes = 0;          // bytes received from the peer in this turn
-    size_t resync_bytes = 0;            // the part of those that are values of resyncs
     Acknowledgements acknowledgements;  // collected in this turn and not yet queued
   };
 

@@ -145,12 +145,6 @@ class Executor {
   // Returns true if a large write of this size should wait, because memory is about to be freed.
   [[nodiscard]] virtual bool awaits_memory(size_t /*bytes*/) { return false; }
 
-  // Returns true if the request must wait for search indexes. Only this node's own work is needed
-  // to end that wait.
-  [[nodiscard]] virtual bool awaits_indexing(std::string_view /*content*/, bool /*is_read*/) {
-    return false;
-  }
-
   // --- messages
   // Records the write level of the next request.
   virtual void note_write_level(Level /*level*/) {}

@@ -88,6 +88,10 @@ struct Timing {
   uint64_t mismatch_grace_us = 2'000'000;
   // A resync whose receiver is silent for this long is abandoned.
   uint64_t resync_receiver_timeout_us = 5'000'000;
+  // The pause between resync slices for each client command, and its limit. A longer pause delays
+  // clients less, but keeps replicas out of sync for longer.
+  uint64_t resync_pause_per_command_us = 250;
+  uint64_t resync_pause_max_us = 10'000;
 
   // --- hints -------------------------------------------------------------------------------------
   // Once the primary has been silent this long, writes at ONE are stored as hints. A shorter time

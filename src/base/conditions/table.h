@@ -18,7 +18,6 @@ enum class Condition : uint8_t {
   script_busy,
 
   directory_copied,
-  history_diverged,
   files_damaged,
 
   joining,
@@ -39,17 +38,9 @@ enum class Condition : uint8_t {
   replicas_not_in_sync,
   indexes_loading,
   index_failed,
-  index_catalog_damaged,
-  index_change_withdrawn,
-
-  second_cluster,
-  possible_loss,
-  possible_loss_tolerated,
-  loss_consent_off,
 
   newcomer_waiting,
   heal_blocked,
-  rebalance_blocked,
   member_vacated,
   healing_off,
 
@@ -61,7 +52,6 @@ enum class Condition : uint8_t {
   not_settled,
   no_failure_tolerated,
   placement_risk,
-  refilling,
   replica_lagging,
   clock_skew,
   mixed_versions,
@@ -89,15 +79,9 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
-  follower_lacks_indexes,
 
   setting_pending,
   setting_overridden,
-  setting_undeclared,
-  user_undeclared,
-  passwords_differ,
-  password_changing,
-  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,

@@ -11,7 +11,6 @@
 
 #include "base/text.h"
 #include "base/units.h"
-#include "search/index/field_values.h"
 #include "search/limits.h"
 #include "search/text/analyzer.h"
 
@@ -199,49 +198,6 @@ Cell format_time(Cells in, RowContext& context) {
   return size == 0 ? Cell::null() : context.string({text.data(), size});
 }
 
-// Returns null if the text doesn't fit the format.
-Cell parse_time(Cells in, RowContext& context) {
-  namespace chrono = std::chrono;
-  constexpr size_t kStepsToParse = 30;
-  constexpr size_t kTimeBytesMax = 1024;
-  const std::string text(require_string(in[0], context).substr(0, kTimeBytesMax));
-  const std::string_view pattern = require_string(in[1], context);
-  context.steps += kStepsToParse;
-  std::tm calendar{};
-  calendar.tm_mday = 1;
-  if (pattern.size() > kTimeBytesMax ||
-      strptime(text.c_str(), std::string(pattern).c_str(), &calendar) == nullptr ||
-      calendar.tm_year > 9999 - 1900) {
-    return Cell::null();
-  }
-  const chrono::sys_days month(chrono::year(calendar.tm_year + 1900) / (calendar.tm_mon + 1) / 1);
-  const auto moment = month + chrono::days(calendar.tm_mday - 1) + chrono::hours(calendar.tm_hour) +
-                      chrono::minutes(calendar.tm_min) +
-                      chrono::seconds(calendar.tm_sec - calendar.tm_gmtoff);
-  return Cell::of(static_cast<double>(moment.time_since_epoch().count()));
-}
-
-// Removes a place from the arguments: "longitude,latitude", or two numbers.
-std::optional<command::geo::Place> take_place(Cells& in) {
-  if (in.empty()) return std::nullopt;
-  const Cell first = std::exchange(in, in.subspan(1))[0];
-  const std::optional<double> longitude = first.to_number();
-  if (!longitude) return parse_field_place(first.bytes);
-  if (in.empty()) return std::nullopt;
-  const double latitude = real(std::exchange(in, in.subspan(1)));
-  const bool is_on_earth = std::abs(*longitude) <= 180 && std::abs(latitude) <= 90;
-  if (!is_on_earth) return std::nullopt;
-  return command::geo::Place{.longitude = *longitude, .latitude = latitude};
-}
-
-// Returns metres with two decimals, or NaN unless the arguments are two places.
-Cell geo_distance(Cells in, RowContext& /*context*/) {
-  const auto from = take_place(in);
-  const auto to = take_place(in);
-  if (!from || !to || !in.empty()) return Cell::of(std::numeric_limits<double>::quiet_NaN());
-  return Cell::of(std::round(command::geo::distance(*from, *to) * 100) / 100);
-}
-
 constexpr auto kAll = std::to_array<RowFunction>({
     {"abs", 1, 1, [](Cells in, RowContext&) { return Cell::of(std::abs(real(in))); }},
     {"ceil", 1, 1, [](Cells in, RowContext&) { return Cell::of(std::ceil(real(in))); }},
@@ -262,8 +218,6 @@ constexpr auto kAll = std::to_array<RowFunction>({
     {"startswith", 2, 2, &starts_with},
     {"strlen", 1, 1, &string_length},
     {"substr", 3, 3, &substring},
-    {"geodistance", 2, 4, &geo_distance},
-    {"parsetime", 2, 2, &parse_time},
     {"timefmt", 1, 2, &format_time},
     {"minute", 1, 1, &round_time<60>},
     {"hour", 1, 1, &round_time<3600>},

@@ -1,4 +1,4 @@
-// The functions of expressions: mathematics, strings, distances, and dates in UTC.
+// The functions of expressions: mathematics, strings, and dates in UTC.
 #pragma once
 
 #include <cstddef>

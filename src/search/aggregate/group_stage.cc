@@ -16,7 +16,6 @@ struct Reduction {
   double value = 0;    // the sum, the extreme, or STDDEV's mean
   double squares = 0;  // of the deviations from that mean
   // The numbers of kept values: TOLIST's first and last, or FIRST_VALUE's value and sort key.
-  // QUANTILE and RANDOM_SAMPLE have the position of their list in `first`.
   uint32_t first = 0;
   uint32_t last = 0;
 
@@ -59,7 +58,6 @@ class GroupStage final : public RowStage {
  public:
   GroupStage(const GroupStep& step, HashSecret secret, MemoryAccount* memory)
       : step_(step),
-        secret_(secret),
         groups_(secret, memory),
         distinct_(secret, memory),
         firsts_(secret, memory),
@@ -86,7 +84,7 @@ class GroupStage final : public RowStage {
     Cell cell;
     for (std::string_view key = groups_.key(pulled_++); take_cell(key, cell);) row[column++] = cell;
     for (const Reducer& reducer : step_.reducers) {
-      row[column++] = result_of(reducer, reductions_.front(), context);
+      row[column++] = result_of(reducer.kind, reductions_.front(), context);
       reductions_.pop_front();
     }
     return Flow::pass;
@@ -129,7 +127,7 @@ class GroupStage final : public RowStage {
     }
   }
 
-  // Returns false while TOLIST or RANDOM_SAMPLE has more items of this row to add.
+  // Returns false while TOLIST has more items of this row to add.
   bool reduce(const CellRow& row, RowContext& context) {
     const Reducer& reducer = step_.reducers[reducer_];
     const size_t position = group_ * step_.reducers.size() + reducer_;
@@ -145,17 +143,9 @@ class GroupStage final : public RowStage {
       add_distinct(position, next_item(cell, item_offset_), context);
     } else if (reducer.kind == Reducer::Kind::first_value) {
       keep_first(reducer, reduction, row, context);
-    } else if (reducer.kind == Reducer::Kind::random_sample) {
-      sample(static_cast<size_t>(reducer.amount), reduction, next_item(cell, item_offset_),
-             context);
     } else {
       context.touch(cell.bytes.size());
-      const std::optional<double> number = cell.to_number();
-      if (number && reducer.kind != Reducer::Kind::quantile) {
-        reduction.add_number(reducer.kind, *number);
-      } else if (number && !std::isnan(*number)) {
-        append(quantiles_, reduction, *number, context);
-      }
+      if (const auto number = cell.to_number()) reduction.add_number(reducer.kind, *number);
     }
     return item_offset_ == 0;
   }
@@ -185,58 +175,7 @@ class GroupStage final : public RowStage {
     reduction.first = static_cast<uint32_t>(firsts_.number(key_, context));
   }
 
-  template <class Item>
-  void append(std::deque<std::vector<Item>>& lists, Reduction& reduction, Item item,
-              RowContext& context) {
-    constexpr size_t kBytesPerList = 48;
-    const bool is_first = reduction.count == 0;
-    if (!context.check_memory(charge_.add(is_first ? kBytesPerList : 2 * sizeof item))) return;
-    if (is_first) {
-      reduction.first = static_cast<uint32_t>(lists.size());
-      lists.emplace_back();
-    }
-    lists[reduction.first].push_back(item);
-    ++reduction.count;
-  }
-
-  // Reservoir sampling. The samples of one group draw the same numbers.
-  void sample(size_t size, Reduction& reduction, const Cell& cell, RowContext& context) {
-    if (!cell.has_value() || size == 0) return;
-    const auto keep = [&] {
-      key_.clear();
-      append_cell(key_, cell);
-      return firsts_.number(key_, context);
-    };
-    if (reduction.count < size) return append(samples_, reduction, keep(), context);
-    key_.clear();
-    append_sort_key(key_, group_);
-    append_sort_key(key_, ++reduction.count);
-    const size_t drawn = hash_bytes(key_, secret_) % reduction.count;
-    if (drawn < size) samples_[reduction.first][drawn] = keep();
-  }
-
-  // Returns the value of the nearest rank.
-  double quantile_of(double fraction, const Reduction& reduction, RowContext& context) {
-    constexpr double kBelowOne = 1 - 1e-15;  // 0.07 * 100 is a little more than 7
-    if (reduction.count == 0) return std::numeric_limits<double>::quiet_NaN();
-    std::vector<double>& numbers = quantiles_[reduction.first];
-    const double rank = std::ceil(fraction * static_cast<double>(numbers.size()) * kBelowOne);
-    const auto nth = numbers.begin() + static_cast<ptrdiff_t>(std::max(rank - 1, 0.0));
-    std::nth_element(numbers.begin(), nth, numbers.end());
-    context.steps += numbers.size();
-    return *nth;
-  }
-
-  Cell result_of(const Reducer& reducer, const Reduction& reduction, RowContext& context) {
-    const Reducer::Kind kind = reducer.kind;
-    if (kind == Reducer::Kind::quantile)
-      return Cell::of(quantile_of(reducer.amount, reduction, context));
-    if (kind == Reducer::Kind::random_sample) {
-      return context.list([&](const auto& add) {
-        if (reduction.count == 0) return;
-        for (const size_t number : samples_[reduction.first]) add(unpacked(firsts_.key(number)));
-      });
-    }
+  Cell result_of(Reducer::Kind kind, const Reduction& reduction, RowContext& context) const {
     if (kind == Reducer::Kind::first_value) return unpacked(firsts_.key(reduction.first));
     if (kind != Reducer::Kind::to_list) return Cell::of(reduction.number(kind));
     return context.list([&](const auto& add) {
@@ -248,12 +187,9 @@ class GroupStage final : public RowStage {
   }
 
   const GroupStep& step_;
-  HashSecret secret_;
   KeyNumbering groups_;
   KeyNumbering distinct_;  // a packed value, followed by the position of its reduction
-  KeyNumbering firsts_;    // also has the sampled values
-  std::deque<std::vector<double>> quantiles_;
-  std::deque<std::vector<size_t>> samples_;
+  KeyNumbering firsts_;
   std::deque<Reduction> reductions_;  // by group, and then by reducer
   std::deque<uint32_t> successors_;   // links the distinct values of each reduction
   MemoryCharge charge_;

@@ -41,7 +41,7 @@ class ArrangeStage final : public RowStage {
         return Flow::stop;
       append_sort_key(key_, row[key.column], key.is_descending);
     }
-    append_sort_key(key_, step_.reverses_ties ? ~position : position);
+    append_sort_key(key_, position);
     context.touch(2 * key_.size());
     if (!sorter_.wants(key_)) return Flow::stop;
     const std::span<char> added = add_record(records_, key_, row);

@@ -29,11 +29,10 @@ struct ExpressionStep {
   std::optional<size_t> column{};
 };
 
-// SORTBY and LIMIT. Rows with equal keys keep their order, or reverse it.
+// SORTBY and LIMIT. Rows with equal keys keep their order.
 struct ArrangeStep {
   std::vector<SortColumn> keys{};
   RowWindow window{};
-  bool reverses_ties = false;
 };
 
 struct Reducer {
@@ -46,15 +45,12 @@ struct Reducer {
     min,
     max,
     avg,
-    stddev,
-    quantile,
-    random_sample,
+    stddev
   };
 
   Kind kind = Kind::count;
   size_t column = 0;
   std::optional<SortColumn> by{};  // for first_value
-  double amount = 0;               // the quantile, or the sample's size
 };
 
 // Yields the keys and then the reducers' values, for each group in the order of its first row.

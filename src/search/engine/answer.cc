@@ -9,27 +9,6 @@
 #include "search/schema/errors.h"
 
 namespace quoris::search {
-namespace {
-
-// Also counts the query. The sequencer repeats its runs, which must draw the same samples.
-MergeOptions begin_merge(Engine& engine, const Request& request, resp::Protocol protocol) {
-  EngineState& state = engine.state();
-  MergeOptions options{.protocol = protocol,
-                       .secret = state.store.db(DbIndex{0}).secret(),
-                       .memory = &engine.query_memory()};
-  if (request.kind == RequestKind::info)
-    options.cursors = state.cursors.counts(request.schema->name);
-  LiveIndex* const index = state.indexes.find(*request.schema);
-  if (index == nullptr) return options;
-  if (request.dialect != 0 && state.store.observer() == nullptr) {
-    options.secret.seed += ++index->usage.queries;
-    index->usage.dialects.set(static_cast<size_t>(request.dialect));
-  }
-  options.usage = index->usage;
-  return options;
-}
-
-}  // namespace
 
 Result<std::shared_ptr<const Schema>> resolve_index(const Catalog& catalog,
                                                     std::span<const std::string_view> words) {
@@ -49,7 +28,10 @@ Answer::Answer(Engine& engine, const Request& request, std::vector<Partial> part
                resp::Protocol protocol)
     : engine_(&engine),
       has_cursor_(request.cursor.has_value()),
-      merge_(request, std::move(partials), begin_merge(engine, request, protocol)) {}
+      merge_(request, std::move(partials),
+             {.protocol = protocol,
+              .secret = engine.state().store.db(DbIndex{0}).secret(),
+              .memory = &engine.query_memory()}) {}
 
 void Answer::write(const CursorCaller& caller, uint64_t random, resp::ReplyWriter& reply) {
   if (!has_cursor_) return merge_.write(reply);

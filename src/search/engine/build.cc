@@ -15,25 +15,21 @@ void Build::add(size_t partition, const Index& index, const IndexedKeys& keys) {
   if (held.documents > 0 || held.failures > 0) unswept_.insert(partition);
 }
 
-void Build::sweep(Index& index, const IndexedKeys& keys, Work& work) {
-  while (!(sweeping_.empty() && unswept_.empty()) && !work.is_spent()) {
-    if (sweeping_.empty()) {
+void Build::run(Index& index, const IndexedKeys& keys, Work& work) {
+  while (!is_done() && !work.is_spent() && !index.refusal()) {
+    if (!sweeping_.empty()) {
+      sweep_next(index, keys, work);
+    } else if (!unswept_.empty()) {
       sweeping_.swap(unswept_);
       next_swept_ = kNoDoc;
       last_swept_ = index.documents().last_id();
+    } else {
+      const auto next = cursors_.begin();
+      next->second = keys.scan(next->first, next->second, index.schema(), work,
+                               [&](const store::Entry& entry) { index.put(entry, work); });
+      if (next->second == 0) cursors_.erase(next);
     }
-    sweep_next(index, keys, work);
   }
-}
-
-std::optional<Build::Position> Build::next_scan() const {
-  if (cursors_.empty() || !sweeping_.empty() || !unswept_.empty()) return std::nullopt;
-  return *cursors_.begin();
-}
-
-void Build::advance(uint64_t cursor) {
-  cursors_.begin()->second = cursor;
-  if (cursor == 0) cursors_.erase(cursors_.begin());
 }
 
 void Build::sweep_next(Index& index, const IndexedKeys& keys, Work& work) {

@@ -1,4 +1,4 @@
-// Build: what is left to make an index agree with the keys of whole partitions.
+// Build: makes an index agree with the keys of whole partitions, in slices.
 //
 // A sweep removes the documents whose keys are gone, and a scan puts each key. Both skip what
 // agrees already. So the same code fills a new index, and follows SWAPDB or a dropped replica.
@@ -8,9 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
-#include <utility>
 
 #include "search/engine/indexed_keys.h"
 #include "search/index/index.h"
@@ -19,16 +17,9 @@ namespace quoris::search {
 
 class Build {
  public:
-  using Position = std::pair<size_t, uint64_t>;  // a partition, and a cursor in it
-
   // Starts the partition over if it was added before.
   void add(size_t partition, const Index& index, const IndexedKeys& keys);
-  void sweep(Index& index, const IndexedKeys& keys, Work& work);
-
-  // Returns nothing if a sweep comes first, or the build is done.
-  [[nodiscard]] std::optional<Position> next_scan() const;
-  // Records that the keys from next_scan() to this cursor were put. 0 is the partition's end.
-  void advance(uint64_t cursor);
+  void run(Index& index, const IndexedKeys& keys, Work& work);
 
   [[nodiscard]] bool is_done() const {
     return cursors_.empty() && sweeping_.empty() && unswept_.empty();

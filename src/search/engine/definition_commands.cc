@@ -8,6 +8,7 @@
 #include "search/host.h"
 #include "search/index/document_reader.h"
 #include "search/index/index.h"
+#include "search/limits.h"
 #include "search/schema/catalog.h"
 #include "search/schema/errors.h"
 #include "search/schema/parser.h"
@@ -47,15 +48,6 @@ DbIndex indexed_keyspace(command::DataContext& context) {
 
 bool may_define(command::DataContext& context, const Schema& schema) {
   return context.search() == nullptr || require_access(context, schema, KeyAccess::write);
-}
-
-// Returns false after an error reply. Followers and tools repeat stored definitions, which pass.
-bool require_valid_fields(command::DataContext& context, IfDone if_done, const Schema& schema,
-                          size_t first_field) {
-  if (if_done == IfDone::succeed || context.is_replayed()) return true;
-  const Status checked = check_new_fields(schema, first_field);
-  if (!checked) context.reply().error(checked.error().message);
-  return checked.has_value();
 }
 
 void reply_already_done(command::DataContext& context, IfDone if_done, std::string_view error) {
@@ -191,7 +183,6 @@ void handle_ft_create(command::DataContext& context, IfDone if_done) {
   }
   Result<Schema> parsed = parse_create(context.arguments());
   if (!parsed) return context.reply().error(parsed.error().message);
-  if (!require_valid_fields(context, if_done, *parsed, 0)) return;
   if (context.settings().allows_indexes && !context.settings().allows_indexes()) {
     return context.reply().error(schema_errors::kOlderMembers);
   }
@@ -215,12 +206,9 @@ void handle_ft_alter(command::DataContext& context, IfDone if_done) {
   if (!may_define(context, *old)) return;
   Result<Schema> parsed = parse_alter(*old, context.arguments(), if_done == IfDone::succeed);
   if (!parsed) return context.reply().error(parsed.error().message);
-  if (!require_valid_fields(context, if_done, *parsed, old->fields.size())) return;
   const DefinitionCommands commands = schema_commands(*parsed, old->fields.size());
   if (commands.empty()) return context.reply().ok();
-  const auto schema = std::make_shared<const Schema>(std::move(*parsed));
-  if (!require_index_memory(context, schema, old->fields.size())) return;
-  catalog.put(schema);
+  catalog.put(std::make_shared<const Schema>(std::move(*parsed)));
   commit_catalog(context, catalog, commands);
 }
 
@@ -272,6 +260,30 @@ void handle_ft_list(command::DataContext& context) {
   if (is_encoded) return context.reply().bulk(catalog.encode());
   context.reply().set(catalog.indexes().size());
   for (const auto& [name, schema] : catalog.indexes()) context.reply().bulk(name);
+}
+
+void handle_ft_config(command::DataContext& context) {
+  resp::ReplyWriter& reply = context.reply();
+  if (!command::is(context.argument(1), "GET")) {
+    const std::string name = "FT.CONFIG " + to_upper(excerpt(context.argument(1)));
+    return reply.error(schema_errors::unsupported(name).message);
+  }
+  std::vector<std::pair<std::string_view, size_t>> options = {
+      {"DEFAULT_DIALECT", 1},
+      {"MAXAGGREGATERESULTS", kResultsMax},
+      {"MAXPREFIXEXPANSIONS", kQueryNodesMax},
+      {"MAXSEARCHRESULTS", kResultsMax},
+      {"TIMEOUT", 10'000}};
+  std::erase_if(options, [&context](const auto& option) {
+    return !glob_match(context.argument(2), option.first, true);
+  });
+  const bool is_map = reply.protocol() == resp::Protocol::resp3;
+  is_map ? reply.map(options.size()) : reply.array(options.size());
+  for (const auto& [name, value] : options) {
+    if (!is_map) reply.array(2);
+    reply.bulk(name);
+    reply.bulk_integer(static_cast<int64_t>(value));
+  }
 }
 
 }  // namespace quoris::search

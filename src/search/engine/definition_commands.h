@@ -18,5 +18,6 @@ void handle_ft_aliasadd(command::DataContext& context, IfDone if_done);
 void handle_ft_aliasdel(command::DataContext& context, IfDone if_done);
 void handle_ft_aliasupdate(command::DataContext& context);
 void handle_ft_list(command::DataContext& context);
+void handle_ft_config(command::DataContext& context);
 
 }  // namespace quoris::search

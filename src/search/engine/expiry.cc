@@ -12,7 +12,7 @@ constexpr size_t kDueVisitsPerQueryMax = 16 * kExpiredPerQueryMax;
 const LiveIndex* updated_index(Engine& engine, const Schema& schema) {
   engine.refresh();
   Work none(0);
-  engine.state().marks.apply(schema, none);
+  engine.state().marks.apply(none);
   return engine.state().indexes.find(schema);
 }
 

@@ -1,10 +1,8 @@
 #include "search/engine/index_set.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "search/engine/scan.h"
 #include "search/schema/catalog.h"
 
 namespace quoris::search {
@@ -30,11 +28,8 @@ bool is_same_definition(const Schema& a, const Schema& b) { return &a == &b || a
 
 bool has_more_fields_in(const Catalog& catalog, const Schema& schema) {
   const auto found = catalog.indexes().find(schema.name);
-  if (found == catalog.indexes().end() || found->second->fields.size() <= schema.fields.size())
-    return false;
-  Schema shortened = *found->second;
-  shortened.fields.resize(schema.fields.size());
-  return shortened == schema;
+  return found != catalog.indexes().end() && found->second->fields.size() > schema.fields.size() &&
+         std::equal(schema.fields.begin(), schema.fields.end(), found->second->fields.begin());
 }
 
 }  // namespace
@@ -46,9 +41,7 @@ void IndexSet::follow(const Catalog& catalog) {
   };
   for (auto at = live_.begin(); at != live_.end();) {
     LiveIndex& index = *at->second;
-    const bool is_altered = has_more_fields_in(catalog, index.index().schema());
-    if (is_altered && index.was_built()) fallbacks_[at->first] = index.index().shared_schema();
-    if (is_altered && index.build().is_done()) {
+    if (index.build().is_done() && has_more_fields_in(catalog, index.index().schema())) {
       index.retire();
       altered_.push_back({.index = std::move(at->second)});
       at = live_.erase(at);
@@ -56,8 +49,6 @@ void IndexSet::follow(const Catalog& catalog) {
       at = is_defined(index.index().schema()) ? std::next(at) : drop(at);
     }
   }
-  std::erase_if(fallbacks_,
-                [&](const auto& one) { return !has_more_fields_in(catalog, *one.second); });
   std::erase_if(failed_, [&](const auto& one) { return !is_defined(*one.second.schema); });
   for (const auto& [name, schema] : catalog.indexes()) {
     if (!live_.contains(name) && !failed_.contains(name)) start(schema);
@@ -68,7 +59,7 @@ void IndexSet::follow(const Catalog& catalog) {
 
 void IndexSet::start(const std::shared_ptr<const Schema>& schema) {
   live_[schema->name] =
-      std::make_unique<LiveIndex>(schema, ++builds_, store_, workload_, breather_, account_);
+      std::make_unique<LiveIndex>(schema, ++builds_, store_, dead_memory_, breather_, account_);
 }
 
 IndexSet::Live::iterator IndexSet::drop(Live::iterator index) {
@@ -105,7 +96,6 @@ const IndexSet::Failure* IndexSet::failure_of(const Schema& schema) const {
 IndexSet::Live::iterator IndexSet::fail(Live::iterator at) {
   const LiveIndex& index = *at->second;
   const IndexedKeys keys(store_);
-  if (index.was_built()) fallbacks_.erase(at->first);
   const IndexRefusal refusal = index.index().refusal().value_or(IndexRefusal());
   size_t bytes = net_growth(index.memory(), refusal.kept_bytes);
   if (!index.was_built()) {
@@ -186,79 +176,47 @@ bool IndexSet::cache_altered_graphs(Work& work) {
 
 bool IndexSet::run_build(LiveIndex& index, Work& work) {
   if (index.build().is_done() || !cache_altered_graphs(work)) return true;
-  const size_t before = store_.memory();
-  const std::shared_ptr<const Schema> schema = index.index().shared_schema();
-  index.sweep(work);
-  while (index.build().next_scan() && !work.is_spent() && !index.index().refusal()) {
-    scan_alone(IndexedKeys(store_), index, work);
+  const size_t before = index.memory();
+  index.run_build(work);
+  if (index.index().refusal()) {
+    fail_refused();
+    return false;
   }
-  check_builds(std::array{&index}, before);
-  return find(*schema) != nullptr;
-}
-
-void IndexSet::run_shared_build(LiveIndex& index, Work& work) {
-  if (workload_.building.members().size() == 1 || !index.build().next_scan()) {
-    run_build(index, work);
-    return;
+  if (index.build().is_done()) {
+    index.restore_graphs(cache_);
+    drop_unused_graphs();
+    return true;
   }
-  const size_t before = store_.memory();
-  check_builds(scan_together(IndexedKeys(store_), *this, index, work), before);
-}
-
-void IndexSet::check_builds(std::span<LiveIndex* const> builds, size_t before) {
-  bool is_refused = false;
-  size_t unfinished_bytes = 0;
-  const LiveIndex* largest = nullptr;
-  for (LiveIndex* const index : builds) {
-    if (index->index().refusal()) {
-      is_refused = true;
-    } else if (index->build().is_done()) {
-      index->restore_graphs(cache_);
-    } else {
-      unfinished_bytes += index->memory();
-      if (largest == nullptr || index->memory() > largest->memory()) largest = index;
-    }
-  }
-  if (is_refused) return fail_refused();
-  if (largest == nullptr) return drop_unused_graphs();
-  if (store_.memory() > before && unfinished_bytes > kFailingIndexBytesMin &&
-      !owner_.has_room_for({})) {
-    fail(live_.find(largest->index().schema().name));
-  }
+  const bool has_grown = index.memory() > std::max(before, kFailingIndexBytesMin);
+  if (!has_grown || owner_.has_room_for({})) return true;
+  fail(live_.find(index.index().schema().name));
+  return false;
 }
 
 void IndexSet::work(Work& work) {
   const Use use(*this);
-  if (!cache_altered_graphs(work)) return;
+  cache_altered_graphs(work);
   while (!dropped_.empty() && dropped_.back()->release(work)) dropped_.pop_back();
-  Rotation& building = workload_.building;
-  while (!work.is_spent() && !(building.empty() && workload_.linking.empty())) {
-    // The build that is furthest behind gets extra rounds, so that it joins the others.
-    const uint64_t round = rounds_++ % 3;
-    if (round == 0) {
-      link_vectors(work);
-    } else if (!building.empty()) {
-      run_shared_build(round == 1 ? building.next() : last_in_scan(building), work);
-    }
+  for (size_t left = live_.size(); left > 0 && !work.is_spent(); --left) {
+    auto next = live_.upper_bound(last_served_);
+    if (next == live_.end()) next = live_.begin();
+    last_served_ = next->first;
+    LiveIndex& index = *next->second;
+    if (!run_build(index, work)) continue;
+    index.maintain(work);
+    if (index.index().refusal()) fail_refused();
   }
 }
 
-void IndexSet::link_vectors(Work& work) {
-  if (workload_.linking.empty()) return;
-  const Use use(*this);
-  LiveIndex& index = workload_.linking.next();
-  index.maintain(work);
-  if (index.index().refusal()) fail_refused();
-}
-
 bool IndexSet::has_work() const {
-  return !dropped_.empty() || !altered_.empty() || !workload_.building.empty() ||
-         !workload_.linking.empty();
+  return !dropped_.empty() || !altered_.empty() ||
+         std::ranges::any_of(live_, [](const auto& one) { return one.second->has_work(); });
 }
 
 void IndexSet::on_second() {
   if (!cache_.empty() && ++cache_age_s_ > kUnclaimedCacheSecondsMax) drop_unused_graphs();
-  if (failed_.empty() || !dropped_.empty() || !workload_.building.empty()) return;
+  const auto is_building = [](const auto& one) { return !one.second->build().is_done(); };
+  if (failed_.empty() || !dropped_.empty() || std::ranges::any_of(live_, is_building)) return;
   size_t started_bytes = 0;
   for (auto at = failed_.begin(); at != failed_.end();) {
     Failure& failure = at->second;
@@ -276,17 +234,6 @@ void IndexSet::on_second() {
   list_prefixes();
 }
 
-std::vector<std::shared_ptr<const Schema>> IndexSet::take_fallbacks() {
-  std::vector<std::shared_ptr<const Schema>> taken;
-  std::erase_if(fallbacks_, [&](const auto& one) {
-    if (const auto index = live_.find(one.first); index != live_.end())
-      return index->second->was_built();
-    taken.push_back(one.second);
-    return true;
-  });
-  return taken;
-}
-
 // It is optimistic about deleted keys, because a build that does not fit only fails again.
 DocumentCost IndexSet::cost_of_retry(const Failure& failure) const {
   const IndexedKeys keys(store_);
@@ -298,7 +245,8 @@ DocumentCost IndexSet::cost_of_retry(const Failure& failure) const {
 }
 
 void IndexSet::drop_unused_graphs() {
-  if (workload_.building.empty()) cache_.clear();
+  const auto is_built = [](const auto& one) { return one.second->build().is_done(); };
+  if (!cache_.empty() && std::ranges::all_of(live_, is_built)) cache_.clear();
 }
 
 std::optional<std::vector<NamedGraph>> IndexSet::graphs() const {

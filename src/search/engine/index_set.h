@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,10 +54,6 @@ class IndexSet {
 
   [[nodiscard]] const Live& live() const { return live_; }
 
-  [[nodiscard]] const Workload& workload() const { return workload_; }
-
-  [[nodiscard]] Workload& workload() { return workload_; }
-
   // Returns null if the index has another definition, or has failed.
   [[nodiscard]] LiveIndex* find(const Schema& schema) const;
   // Returns null unless the index has failed.
@@ -79,23 +74,18 @@ class IndexSet {
     }
   }
 
-  // Continues only this build. Returns false if it does not fit, and the index was dropped.
+  // Continues a build. Returns false if it does not fit into memory, and the index was dropped.
   bool run_build(LiveIndex& index, Work& work);
   // Frees dropped indexes, continues builds, and links vectors.
   void work(Work& work);
-  void link_vectors(Work& work);
   [[nodiscard]] bool has_work() const;
   void on_second();
-
-  // Returns the previous definitions of the indexes whose first build after FT.ALTER has failed,
-  // and forgets them.
-  [[nodiscard]] std::vector<std::shared_ptr<const Schema>> take_fallbacks();
 
   void load(GraphCache cache) { cache_ = std::move(cache); }
 
   [[nodiscard]] std::optional<std::vector<NamedGraph>> graphs() const;
 
-  [[nodiscard]] size_t dead_memory() const { return *workload_.dead_memory; }
+  [[nodiscard]] size_t dead_memory() const { return *dead_memory_; }
 
   [[nodiscard]] EngineStatus status() const;
 
@@ -109,9 +99,6 @@ class IndexSet {
 
   // Returns true when no altered index is left.
   bool cache_altered_graphs(Work& work);
-  void run_shared_build(LiveIndex& index, Work& work);
-  // Fails or completes the builds that have just advanced. `before` was the store's memory.
-  void check_builds(std::span<LiveIndex* const> builds, size_t before);
   void start(const std::shared_ptr<const Schema>& schema);
   Live::iterator drop(Live::iterator index);
   Live::iterator fail(Live::iterator at);
@@ -125,16 +112,14 @@ class IndexSet {
   Breather* breather_;
   MemoryAccount account_{std::bind_front(&EngineOwner::take_memory, &owner_, MemoryUse::indexing)};
   size_t uses_ = 0;
-  Workload workload_;
+  Tally::Sum dead_memory_ = Tally::make_sum();
   Live live_;
   std::map<std::string, Failure, std::less<>> failed_;
   std::vector<Altered> altered_;
-  // The last definitions that were built, of the altered indexes that are not built yet.
-  std::map<std::string, std::shared_ptr<const Schema>, std::less<>> fallbacks_;
   std::vector<std::unique_ptr<LiveIndex>> dropped_;
   std::map<std::string, std::vector<LiveIndex*>, std::less<>> by_prefix_;
   std::vector<size_t> prefix_lengths_;  // ascending
-  uint64_t rounds_ = 0;                 // of work()
+  std::string last_served_;
   GraphCache cache_;
   size_t cache_age_s_ = 0;
   uint64_t builds_ = 0;

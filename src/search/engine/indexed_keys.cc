@@ -25,20 +25,12 @@ store::Entry* IndexedKeys::find(std::string_view key) const {
 
 uint64_t IndexedKeys::scan(size_t partition, uint64_t cursor, const Schema& schema, Work& work,
                            const std::function<void(const store::Entry&)>& visit) const {
-  return scan(partition, cursor, work, [&](const store::Entry& entry) {
-    work.spend(schema.prefixes.size());
-    if (schema.covers(entry.key())) visit(entry);
-  });
-}
-
-uint64_t IndexedKeys::scan(size_t partition, uint64_t cursor, Work& work,
-                           const std::function<void(const store::Entry&)>& visit) const {
   constexpr size_t kStepsPerCacheMiss = 10;
   work.spend(kStepsPerCacheMiss);
   return keyspace(partition).scan(cursor, 1, [&](const store::Entry& entry) {
-    work.spend(kStepsPerCacheMiss);
+    work.spend(kStepsPerCacheMiss + schema.prefixes.size());
     store_.breath().work();
-    visit(entry);
+    if (schema.covers(entry.key())) visit(entry);
   });
 }
 

@@ -50,10 +50,6 @@ class IndexedKeys {
   uint64_t scan(size_t partition, uint64_t cursor, const Schema& schema, Work& work,
                 const std::function<void(const store::Entry&)>& visit) const;
 
-  // The same for all keys.
-  uint64_t scan(size_t partition, uint64_t cursor, Work& work,
-                const std::function<void(const store::Entry&)>& visit) const;
-
   // Returns the part of a keyspace that lies before a cursor, from 0 to 1.
   [[nodiscard]] static double fraction_before(uint64_t cursor);
 

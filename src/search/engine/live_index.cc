@@ -15,46 +15,24 @@ constexpr size_t kUnlinkedVectorsMax = 4096;
 }  // namespace
 
 LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
-                     Workload& workload, Breather* breather, MemoryAccount& account)
-    : keys_(store),
-      workload_(workload),
-      index_(std::move(schema), breather, &account, store.db(DbIndex{0}).secret()),
-      serial_(serial) {
+                     const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account)
+    : keys_(store), index_(std::move(schema), breather, &account), serial_(serial) {
   if (!QUORIS_PLANTED("search: indexes don't count against maxmemory")) {
     store.count_memory_of(memory_);
   }
-  dead_memory_.attach(workload.dead_memory);
+  dead_memory_.attach(dead_memory);
   rebuild_all();
-}
-
-void LiveIndex::mark(std::string_view key, WriterId writer) {
-  if (backlog_.size() == 0) workload_.marked.set(serial_, *this, true);
-  backlog_.push(key, writer);
-}
-
-const store::Entry* LiveIndex::apply_mark(Work& work) {
-  constexpr size_t kStepsPerMark = 20;
-  const size_t spent = work.spent();
-  const size_t documents = index_.documents().size();
-  const size_t bytes = memory();
-  const size_t pending = index_.pending_vectors();
-  work.spend(kStepsPerMark);
-  const store::Entry* const entry = keys_.find(backlog_.front());
-  update(backlog_.front(), entry, work);
-  const bool is_new = entry != nullptr && index_.documents().size() > documents;
-  backlog_.pop(
-      {.steps = work.spent() - spent,
-       .key_bytes = is_new ? entry->memory() : 0,
-       .index_bytes = is_new ? net_growth(memory(), bytes) : 0,
-       .owed_links = has_many_unlinked() ? net_growth(index_.pending_vectors(), pending) : 0});
-  if (backlog_.size() == 0) workload_.marked.set(serial_, *this, false);
-  return entry;
+  was_built_ = build_.is_done();
+  count_memory();
 }
 
 void LiveIndex::update(std::string_view key, const store::Entry* entry, Work& work) {
   if (const auto found = trimmed_.find(key); found != trimmed_.end()) trimmed_.erase(found);
+  const size_t pending = index_.pending_vectors();
   const bool has_changed = entry != nullptr ? index_.put(*entry, work) : index_.remove(key, work);
-  if (has_changed) note_change();
+  if (!has_changed) return;
+  if (is_backlogged()) added_to_backlog_ += std::max(index_.pending_vectors(), pending) - pending;
+  count_memory();
 }
 
 void LiveIndex::rebuild(size_t partition) {
@@ -62,34 +40,18 @@ void LiveIndex::rebuild(size_t partition) {
     return keys_.partition_of(key_slot::slot_of(key)) == partition;
   });
   build_.add(partition, index_, keys_);
-  workload_.building.set(serial_, *this, !build_.is_done());
 }
 
 void LiveIndex::rebuild_all() {
   build_ = Build();
   trimmed_.clear();
   for (size_t i = 0; i < keys_.partitions(); ++i) rebuild(i);
-  note_build();
 }
 
-void LiveIndex::sweep(Work& work) {
-  build_.sweep(index_, keys_, work);
-  note_build();
-}
-
-void LiveIndex::put_scanned(const store::Entry& entry, Work& work) {
-  has_scanned_ = index_.put(entry, work) || has_scanned_;
-}
-
-void LiveIndex::advance_build(uint64_t cursor) {
-  build_.advance(cursor);
-  if (std::exchange(has_scanned_, false) || build_.is_done()) note_build();
-}
-
-void LiveIndex::note_build() {
-  if (build_.is_done()) workload_.building.set(serial_, *this, false);
+void LiveIndex::run_build(Work& work) {
+  build_.run(index_, keys_, work);
   was_built_ = was_built_ || (build_.is_done() && !index_.refusal());
-  note_change();
+  count_memory();
 }
 
 bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
@@ -110,20 +72,31 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
     } else {
       index_.remove(key, work);
     }
-    note_change();
+    count_memory();
   }
   return true;
 }
 
-bool LiveIndex::has_many_unlinked() const {
+bool LiveIndex::is_backlogged() const {
   return was_built_ && !index_.refusal() && index_.pending_vectors() > kUnlinkedVectorsMax;
 }
 
-void LiveIndex::maintain(Work& work) {
+void LiveIndex::keep_pace(Work& work) {
+  if (added_to_backlog_ == 0) return;
+  const size_t added = std::exchange(added_to_backlog_, 0);
   const size_t pending = index_.pending_vectors();
+  while (is_backlogged() && index_.pending_vectors() + added > pending && !work.is_spent()) {
+    Work step(kStepsPerMs / 10);
+    maintain(step);
+    work.spend(step.spent() + 1);
+  }
+}
+
+// A graph takes cached links only while it has none of its own.
+void LiveIndex::maintain(Work& work) {
+  if (!was_built_ || !index_.needs_maintenance()) return;
   index_.maintain(work);
-  backlog_.note_linked(net_growth(pending, index_.pending_vectors()));
-  note_change();
+  count_memory();
 }
 
 std::string LiveIndex::graph_name(const Field& field) const {
@@ -147,14 +120,9 @@ void LiveIndex::restore_graphs(GraphCache& cache) {
     auto cached = cache.extract(graph_name(fields[i]));
     if (!cached.empty()) vectors->restore(std::move(cached.mapped()));
   }
-  note_change();
 }
 
 void LiveIndex::retire() {
-  backlog_.clear();
-  workload_.marked.set(serial_, *this, false);
-  workload_.building.set(serial_, *this, false);
-  workload_.linking.set(serial_, *this, false);
   memory_.set(0);
   dead_memory_.set(index_.memory());
 }
@@ -165,10 +133,7 @@ bool LiveIndex::release(Work& work) {
   return is_empty;
 }
 
-void LiveIndex::note_change() {
-  if (!has_many_unlinked()) backlog_.note_linked(SIZE_MAX);
-  // A graph takes cached links only while it has none of its own.
-  workload_.linking.set(serial_, *this, was_built_ && index_.needs_maintenance());
+void LiveIndex::count_memory() {
   dead_memory_.set(index_.dead_memory());
   memory_.set(index_.memory() - dead_memory_.value());
 }

@@ -10,28 +10,16 @@
 #include <string_view>
 
 #include "base/tally.h"
-#include "search/engine/backlog.h"
 #include "search/engine/build.h"
-#include "search/engine/rotation.h"
-#include "search/index_usage.h"
 #include "search/vector/graph_cache.h"
 
 namespace quoris::search {
 
-// The outstanding work of all indexes of a node. Each index keeps its own part up to date.
-struct Workload {
-  BacklogTotals backlogs{};
-  Rotation marked{};
-  Rotation building{};
-  Rotation linking{};
-  Tally::Sum dead_memory = Tally::make_sum();
-};
-
 class LiveIndex {
  public:
-  // Begins the build. The memory of removed vectors counts as dead, the rest in the store.
+  // Begins the build. The memory of removed vectors counts in `dead_memory`, the rest in the store.
   LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
-            Workload& workload, Breather* breather, MemoryAccount& account);
+            const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account);
 
   [[nodiscard]] Index& index() { return index_; }
 
@@ -46,19 +34,11 @@ class LiveIndex {
 
   [[nodiscard]] size_t memory() const { return memory_.value(); }
 
-  [[nodiscard]] Backlog& backlog() { return backlog_; }
-
-  void mark(std::string_view key, WriterId writer);
-  // Indexes the oldest marked key, and returns its entry, or null.
-  const store::Entry* apply_mark(Work& work);
-
   // `entry` is null if the key is gone.
   void update(std::string_view key, const store::Entry* entry, Work& work);
   void rebuild(size_t partition);
   void rebuild_all();
-  void sweep(Work& work);
-  void put_scanned(const store::Entry& entry, Work& work);
-  void advance_build(uint64_t cursor);
+  void run_build(Work& work);
 
   // Makes the documents show exactly the hash fields that exist at `now_ms`, although the store
   // still has the expired ones. Returns true when that is done. A time of 0 changes nothing.
@@ -67,35 +47,35 @@ class LiveIndex {
   // The keys whose documents lack such a field.
   [[nodiscard]] const std::set<std::string, std::less<>>& trimmed_keys() const { return trimmed_; }
 
+  [[nodiscard]] bool has_work() const { return !build_.is_done() || index_.needs_maintenance(); }
+
+  // Returns true if so many vectors wait for their links that writers must slow down.
+  [[nodiscard]] bool is_backlogged() const;
+  // Links as many vectors as writes have added to a backlog since the last call.
+  void keep_pace(Work& work);
   void maintain(Work& work);
 
   void add_graphs(std::vector<NamedGraph>& graphs) const;
   // Takes its graphs out of the cache. REQUIRES: the build is done.
   void restore_graphs(GraphCache& cache);
 
-  // Counts all its memory as dead, and gives up its work.
+  // Counts all its memory as dead.
   void retire();
   // Frees a slice of the index, which is unusable from then on. Returns true when nothing is left.
   bool release(Work& work);
 
-  IndexUsage usage;
-
  private:
   [[nodiscard]] std::string graph_name(const Field& field) const;
-  void note_change();
-  void note_build();
-  [[nodiscard]] bool has_many_unlinked() const;
+  void count_memory();
 
   IndexedKeys keys_;
-  Workload& workload_;
   Index index_;
   uint64_t serial_;
   Build build_;
   bool was_built_ = false;
-  bool has_scanned_ = false;  // a key was put since the memory was counted
   std::set<std::string, std::less<>> trimmed_;
   int64_t trimmed_until_ms_ = 0;  // no hidden field expires later
-  Backlog backlog_{workload_.backlogs};
+  size_t added_to_backlog_ = 0;
   Tally memory_;
   Tally dead_memory_;
 };

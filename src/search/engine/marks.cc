@@ -10,8 +10,12 @@
 namespace quoris::search {
 namespace {
 
-// Beyond this, a key's whole partition is compared with its index instead.
+// Beyond this, a key's whole partition is compared with the indexes instead.
 constexpr size_t kMarkedBytesMax = size_t{16} << 20;
+
+// More keys at once are a burst, such as that of a script or a resync, and are indexed in slices.
+constexpr size_t kOrdinaryMarksMax = 4096;
+constexpr size_t kOrdinaryMarkStepsMax = 64 * kStepsPerMs;
 
 }  // namespace
 
@@ -34,7 +38,7 @@ class Marks::Watcher final : public store::KeyspaceWatcher {
 
   void keyspace_replaced() override {
     marks_.replaced_.insert(partition_);
-    marks_.owner_.note_deferred();
+    marks_.owner_.note_deferred(0);
   }
 
  private:
@@ -50,7 +54,12 @@ Marks::Marks(store::Store& store, IndexSet& indexes, EngineOwner& owner)
 Marks::~Marks() = default;
 
 void Marks::set_watching(bool is_on) {
-  if (!is_on) return watchers_.clear();
+  if (!is_on) {
+    watchers_.clear();
+    marked_.clear();
+    bytes_ = backlog_ = 0;
+    return end_promise();
+  }
   const size_t count = QUORIS_PLANTED("search: the partitions of a split are not watched")
                            ? keys_.partitions()
                            : raw(store_.capacity());
@@ -61,77 +70,89 @@ void Marks::set_watching(bool is_on) {
 
 void Marks::mark(size_t partition, std::string_view key, int64_t growth) {
   if (is_removing_) remove_documents(key);
-  indexes_.for_each_covering(key, [&](LiveIndex& index) {
-    owner_.note_deferred();
-    Backlog& backlog = index.backlog();
-    if (!backlog.ends_with(key)) {
-      const size_t limit = QUORIS_LIMIT("search: few marked keys", kMarkedBytesMax, size_t{256});
-      // A burst on one index must not send the others into a build.
-      if (indexes_.workload().backlogs.bytes >= limit && backlog.bytes() > limit / 256) {
-        overflowed_.emplace(index.serial(), partition);
-        return;
-      }
-      index.mark(key, owner_.current_writer());
-    }
-    backlog.note_growth(growth);
-    update_promise();
+  if (!marked_.empty() && marked_.back() == key) return note_growth(growth);
+  size_t steps = 0;
+  indexes_.for_each_covering(key, [&](const LiveIndex& index) {
+    steps = std::max(steps, steps_per_key_ + (index.is_backlogged() ? kStepsPerMs : 1));
   });
+  if (steps == 0) return;
+  if (bytes_ < QUORIS_LIMIT("search: few marked keys", kMarkedBytesMax, size_t{256})) {
+    marked_.emplace_back(key);
+    bytes_ += sizeof(std::string) + key.size();
+    note_growth(growth);
+  } else {
+    replaced_.insert(partition);
+  }
+  owner_.note_deferred(steps);
 }
 
-void Marks::update_promise() {
+// Larger changes have their own estimate, or are values that no index reads.
+void Marks::note_growth(int64_t bytes) {
   constexpr size_t kPromiseStepBytes = 64 << 10;
-  size_t guessed = indexes_.workload().backlogs.guessed_bytes;
+  if (bytes > static_cast<int64_t>(kLargeDocumentBytes)) return;
+  growth_ = std::max<int64_t>(growth_ + bytes, 0);
+  auto guessed = static_cast<size_t>(static_cast<double>(growth_) * index_bytes_per_byte_);
   guessed -= guessed % kPromiseStepBytes;
   if (std::exchange(promised_.guessed, guessed) != guessed) owner_.promise_memory(promised_);
+}
+
+void Marks::note_new_document(size_t key_bytes, size_t index_bytes) {
+  constexpr double kAveragedKeyBytes = 4 * kLargeDocumentBytes;
+  if (key_bytes > kLargeDocumentBytes) return;
+  const double expected = static_cast<double>(key_bytes) * index_bytes_per_byte_;
+  index_bytes_per_byte_ += (static_cast<double>(index_bytes) - expected) / kAveragedKeyBytes;
 }
 
 void Marks::note_large_write(const DocumentCost& cost, size_t bound) {
   large_writes_bound_ += bound;
   promised_.admitted += cost.kept;
   owner_.promise_memory(promised_);
-  owner_.note_deferred();
+  owner_.note_deferred(0);
 }
 
-void Marks::start_rebuilds() {
-  const bool has_split = std::exchange(partitions_, keys_.partitions()) != keys_.partitions();
-  if (!has_split && !has_replacements()) return;
-  for (const auto& [name, index] : indexes_.live()) {
-    if (!has_split) {
-      for (const size_t partition : replaced_) {
-        if (partition < partitions_) index->rebuild(partition);
-      }
-      for (const auto& [serial, partition] : overflowed_) {
-        if (serial == index->serial() && partition < partitions_) index->rebuild(partition);
-      }
-    } else if (has_replacements() || !index->build().is_done()) {
-      // The keys that the build has not seen may be in any partition now.
-      if (!QUORIS_PLANTED("search: a build misses a split")) index->rebuild_all();
-    }
-  }
-  replaced_.clear();
-  overflowed_.clear();
-}
-
-void Marks::apply(Work& work) {
-  Rotation& marked = indexes_.workload().marked;
-  Work overtime(kDebtStepsMax);
-  while (!marked.empty() && !work.is_spent()) {
-    LiveIndex& index = marked.next();
-    if (apply_some(index, index.backlog().take_overdue(), overtime))
-      apply_some(index, SIZE_MAX, work);
-  }
-  if (!marked.empty()) return;
+void Marks::end_promise() {
+  growth_ = 0;
   large_writes_bound_ = 0;
   promised_ = {};
   owner_.promise_memory(promised_);
 }
 
-bool Marks::apply(const Schema& schema, Work& work) {
-  LiveIndex* const index = indexes_.find(schema);
-  if (index == nullptr || QUORIS_PLANTED("search: a query overtakes marked keys")) return true;
-  Work overtime(index->backlog().debt() <= kDebtStepsMax ? kDebtStepsMax : 0);
-  return !apply_some(*index, SIZE_MAX, overtime) || !apply_some(*index, SIZE_MAX, work) ||
-         index->backlog().size() == 0;
+void Marks::start_rebuilds() {
+  const bool has_split = std::exchange(partitions_, keys_.partitions()) != keys_.partitions();
+  if (!has_split && replaced_.empty()) return;
+  for (const auto& [name, index] : indexes_.live()) {
+    if (!has_split) {
+      for (const size_t partition : replaced_) {
+        if (partition < partitions_) index->rebuild(partition);
+      }
+    } else if (!replaced_.empty() || !index->build().is_done()) {
+      // The keys that the build has not seen may be in any partition now.
+      if (!QUORIS_PLANTED("search: a build misses a split")) index->rebuild_all();
+    }
+  }
+  replaced_.clear();
+}
+
+bool Marks::apply(Work& work) {
+  const IndexSet::Use use(indexes_);
+  if (backlog_ > 0 || marked_.size() <= kOrdinaryMarksMax) {
+    Work of_writers(kOrdinaryMarkStepsMax);
+    apply_until(backlog_, of_writers);
+  }
+  apply_until(0, work);
+  backlog_ = marked_.size();
+  if (marked_.empty()) end_promise();
+  return marked_.empty();
+}
+
+void Marks::apply_until(size_t left, Work& work) {
+  while (marked_.size() > left && !work.is_spent()) {
+    const size_t before = work.spent();
+    apply_one(marked_.front(), work);
+    note_growth(-growth_ / static_cast<int64_t>(marked_.size()));
+    marked_.pop_front();
+    steps_per_key_ = (7 * steps_per_key_ + work.spent() - before) / 8;
+  }
 }
 
 size_t Marks::run_removals(const std::function<void()>& remove) {
@@ -151,29 +172,33 @@ void Marks::remove_documents(std::string_view key) {
   });
 }
 
-bool Marks::apply_some(LiveIndex& index, size_t count, Work& work) {
-  constexpr size_t kBreathPerMark = 20;
-  const IndexSet::Use use(indexes_);
-  for (; count > 0 && index.backlog().size() > 0 && !work.is_spent(); --count) {
-    store_.breath().work(kBreathPerMark);
-    const store::Entry* const entry = index.apply_mark(work);
-    // The promise must not outlast its document while a backlog of other keys remains.
-    if (entry != nullptr && promised_.admitted > 0 && entry->memory() > kLargeDocumentBytes / 2) {
-      promised_.admitted = 0;
-      owner_.promise_memory(promised_);
-    }
-    update_promise();
-    if (index.index().refusal()) {
-      indexes_.fail_refused();
-      return false;
-    }
+void Marks::apply_one(const std::string& key, Work& work) {
+  constexpr size_t kStepsPerMark = 20;
+  work.spend(kStepsPerMark);
+  store_.breath().work(kStepsPerMark);
+  const store::Entry* const entry = keys_.find(key);
+  size_t added_bytes = 0;
+  bool is_refused = false;
+  indexes_.for_each_covering(key, [&](LiveIndex& live) {
+    const size_t documents = live.index().documents().size();
+    const size_t before = live.memory();
+    live.update(key, entry, work);
+    if (live.index().documents().size() > documents)
+      added_bytes += net_growth(live.memory(), before);
+    is_refused = is_refused || live.index().refusal().has_value();
+  });
+  if (is_refused) indexes_.fail_refused();
+  if (entry != nullptr && added_bytes > 0) note_new_document(entry->memory(), added_bytes);
+  // The promise must not outlast its document while a backlog of other keys remains.
+  if (entry != nullptr && promised_.admitted > 0 && entry->memory() > kLargeDocumentBytes / 2) {
+    promised_.admitted = 0;
+    owner_.promise_memory(promised_);
   }
-  return true;
+  bytes_ -= sizeof(std::string) + key.size();
 }
 
 bool Marks::contains(std::string_view key) const {
-  const auto has_key = [key](const auto& one) { return one.second->backlog().contains(key); };
-  return has_replacements() || std::ranges::any_of(indexes_.workload().marked.members(), has_key);
+  return has_replacements() || std::ranges::find(marked_, key) != marked_.end();
 }
 
 }  // namespace quoris::search

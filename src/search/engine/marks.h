@@ -5,11 +5,11 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "search/engine/index_set.h"
@@ -29,11 +29,9 @@ class Marks {
   // Hands the replaced partitions to the indexes' builds.
   void start_rebuilds();
 
-  // Indexes the marked keys of all indexes in turn.
-  void apply(Work& work);
-  // The same for one index, which may fail. Returns true if it has no marked key left. A small debt
-  // doesn't count against `work`, because otherwise steady writes could starve a query.
-  bool apply(const Schema& schema, Work& work);
+  // Indexes marked keys, and returns true if none is left. The keys of an ordinary turn don't count
+  // against `work`, because otherwise steady writes could starve a query.
+  bool apply(Work& work);
   // See Engine. The keys are marked too, because a hash may have lost only a field.
   size_t run_removals(const std::function<void()>& remove);
 
@@ -43,9 +41,12 @@ class Marks {
   // Returns the sum of the bounds of the large writes that are not indexed yet.
   [[nodiscard]] size_t large_writes_bound() const { return large_writes_bound_; }
 
-  [[nodiscard]] size_t size() const { return indexes_.workload().backlogs.keys; }
+  // REQUIRES: no key is marked.
+  void end_promise();
 
-  [[nodiscard]] bool has_replacements() const { return !replaced_.empty() || !overflowed_.empty(); }
+  [[nodiscard]] size_t size() const { return marked_.size(); }
+
+  [[nodiscard]] bool has_replacements() const { return !replaced_.empty(); }
 
   [[nodiscard]] bool contains(std::string_view key) const;
 
@@ -54,10 +55,11 @@ class Marks {
 
   // `growth` is the change of the keyspace's memory since the last call for it.
   void mark(size_t partition, std::string_view key, int64_t growth);
-  void update_promise();
+  void note_growth(int64_t bytes);
+  void note_new_document(size_t key_bytes, size_t index_bytes);
   void remove_documents(std::string_view key);
-  // Returns false if the index has failed, and is gone.
-  bool apply_some(LiveIndex& index, size_t count, Work& work);
+  void apply_until(size_t left, Work& work);
+  void apply_one(const std::string& key, Work& work);
 
   store::Store& store_;
   IndexedKeys keys_;
@@ -66,9 +68,15 @@ class Marks {
   std::vector<std::unique_ptr<Watcher>> watchers_;
   size_t partitions_ = 0;  // when start_rebuilds() last ran
   std::set<size_t> replaced_;
-  std::set<std::pair<uint64_t, size_t>> overflowed_;  // the serial of an index, and a partition
+  std::deque<std::string> marked_;
   bool is_removing_ = false;
   size_t removed_bytes_ = 0;
+  size_t bytes_ = 0;
+  size_t backlog_ = 0;                       // what the last apply() has left
+  size_t steps_per_key_ = kStepsPerMs / 50;  // a moving average
+
+  int64_t growth_ = 0;               // of the marked keys, in bytes
+  double index_bytes_per_byte_ = 1;  // a moving average over new documents
   size_t large_writes_bound_ = 0;
   PendingIndexBytes promised_;
 };

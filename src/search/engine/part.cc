@@ -29,7 +29,8 @@ Result<PartState> Part::run(int64_t now_ms, Work& work) {
   const Schema& schema = *request_.schema;
   const IndexSet::Use use(state.indexes);
   if (state.indexes.find(schema) == nullptr) return answer_without_index();
-  const bool is_current = state.marks.apply(schema, work);
+  const bool is_current =
+      QUORIS_PLANTED("search: a query overtakes marked keys") || state.marks.apply(work);
   LiveIndex* const index = state.indexes.find(schema);
   if (index == nullptr) return answer_without_index();
   if (std::exchange(serial_, index->serial()) != index->serial() || now_ms < scope_.now_ms) {
@@ -91,9 +92,8 @@ Result<PartState> Part::run_job(LiveIndex& index, Work& work) {
 
 bool is_built(Engine& engine, const Schema& schema, const Scope& scope) {
   engine.refresh();
-  LiveIndex* const index = engine.state().indexes.find(schema);
-  return index != nullptr && index->backlog().debt() <= kDebtStepsMax &&
-         index->build().is_done_in(scope, IndexedKeys(engine.state().store));
+  const LiveIndex* const index = engine.state().indexes.find(schema);
+  return index != nullptr && index->build().is_done_in(scope, IndexedKeys(engine.state().store));
 }
 
 }  // namespace quoris::search

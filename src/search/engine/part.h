@@ -50,7 +50,7 @@ class Part {
   Partial partial_;
 };
 
-// Returns true if a part would not have to wait for a build, or for many marked keys.
+// Returns true if a part would not have to wait for a build.
 [[nodiscard]] bool is_built(Engine& engine, const Schema& schema, const Scope& scope = {});
 
 }  // namespace quoris::search

@@ -47,8 +47,7 @@ class QueryCommand final : public PausedCommand {
   }
 
   void run_to_end(DataContext& context) {
-    const bool has_timed_out = context.search()->has_timed_out();
-    for (size_t steps = 0; steps < kAtomicStepsMax && !(has_timed_out && is_building_);) {
+    for (size_t steps = 0; steps < kAtomicStepsMax;) {
       Work slice(kStepsPerMs);
       if (advance(context, slice)) return;
       steps += slice.spent() + 1;
@@ -94,7 +93,7 @@ class QueryCommand final : public PausedCommand {
     words[0] = name_;  // the command may have been renamed
     const std::shared_ptr<const Schema> schema = readable_index(context, words);
     if (schema == nullptr) return true;
-    Result<Request> parsed = parse_request(words, schema, context.search()->query_settings());
+    Result<Request> parsed = parse_request(words, schema);
     if (!parsed) return fail(context, parsed.error().message);
     request_ = std::move(*parsed);
     // A primary returns all rows, because its cursor would be out of the client's reach.

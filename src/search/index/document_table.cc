@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <string>
 
 #include "base/assert.h"
 #include "base/hash.h"
@@ -38,15 +37,9 @@ RejectedField Document::rejected_field() const {
   return field;
 }
 
-bool Document::has_digest(const ValueDigest& digest) const {
-  const char* const stored = tail() + key_size_ + terms_size_ + times_size();
-  return has_digest_ && std::memcmp(stored, digest.data(), sizeof digest) == 0;
-}
-
 size_t Document::memory() const {
   return footprint::of_bytes(sizeof(Document) + key_size_ + terms_size_ + times_size() +
-                             (is_rejected_ ? sizeof(RejectedField) : 0) +
-                             (has_digest_ ? sizeof(ValueDigest) : 0));
+                             (is_rejected_ ? sizeof(RejectedField) : 0));
 }
 
 DocumentTotals DocumentTotals::of(const Document& document) {
@@ -123,34 +116,14 @@ DocumentTotals DocumentTable::totals(size_t first, size_t end) const {
   return sum;
 }
 
-void DocumentTable::renew(DocId doc, NewDocument renewed) {
-  Document& document = *by_id_[doc];
-  document.version_ = renewed.version;
-  const DueTimes old = document.due();
-  if (old == renewed.due) return;
-  if (!document.has_times_) {
-    const std::string term_ids(document.term_ids());
-    renewed.term_ids = term_ids;
-    renewed.length = document.length();
-    remove(document);
-    return insert(doc, renewed);
-  }
-  due_keys_.remove(old.key_ms, document);
-  due_fields_.remove(old.field_ms, document);
-  char* const tail = reinterpret_cast<char*>(&document + 1);
-  std::memcpy(tail + document.key_size_ + document.terms_size_, &renewed.due, sizeof(DueTimes));
-  due_keys_.add(renewed.due.key_ms, document);
-  due_fields_.add(renewed.due.field_ms, document);
-}
-
-void DocumentTable::insert(DocId doc, const NewDocument& added) {
+void DocumentTable::add(const NewDocument& added) {
   const size_t times_size = added.due == DueTimes() ? 0 : sizeof(DueTimes);
-  auto& owner = (added.rejected ? rejected_ : by_id_)[doc];
-  owner = footprint::make_with_tail<Document>(
-      added.key.size() + added.term_ids.size() + times_size +
-      (added.rejected ? sizeof(RejectedField) : 0) + (added.digest ? sizeof(ValueDigest) : 0));
+  auto& owner = (added.rejected ? rejected_ : by_id_)[++last_id_];
+  owner =
+      footprint::make_with_tail<Document>(added.key.size() + added.term_ids.size() + times_size +
+                                          (added.rejected ? sizeof(RejectedField) : 0));
   Document& document = *owner;
-  document.id_ = doc;
+  document.id_ = last_id_;
   document.version_ = added.version;
   document.length_ =
       added.length > 0 ? static_cast<float>(std::min(added.length, kDocumentLengthMax)) : 0;
@@ -158,14 +131,12 @@ void DocumentTable::insert(DocId doc, const NewDocument& added) {
   document.terms_size_ = static_cast<uint32_t>(added.term_ids.size());
   document.slot_ = key_slot::slot_of(added.key);
   document.has_times_ = times_size != 0;
-  document.has_digest_ = added.digest.has_value();
   document.is_rejected_ = added.rejected.has_value();
   char* tail = reinterpret_cast<char*>(&document + 1);
   tail += added.key.copy(tail, added.key.size());
   tail += added.term_ids.copy(tail, added.term_ids.size());
   std::memcpy(tail, &added.due, times_size);
   if (added.rejected) std::memcpy(tail + times_size, &*added.rejected, sizeof(RejectedField));
-  if (added.digest) std::memcpy(tail + times_size, added.digest->data(), sizeof(ValueDigest));
   memory_ += document.memory();
 
   const uint64_t hash = hash_bytes(added.key, {});

@@ -4,7 +4,6 @@
 // failures is a function of the keys, and equal on all replicas.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -31,17 +30,14 @@ struct DueTimes {
   bool operator==(const DueTimes&) const = default;
 };
 
-// A keyed hash of the values that a document was indexed from.
-using ValueDigest = std::array<uint64_t, 2>;
-
 // Why a key is no document.
 struct RejectedField {
   uint16_t position = 0;      // in Schema::fields
   bool is_too_large = false;  // otherwise its value is invalid
 };
 
-// The key, the term ids, the times, and a RejectedField or a ValueDigest follow in the same
-// allocation, so it can't be copied.
+// The key, the term ids, the times and a RejectedField follow in the same allocation, so it can't
+// be copied.
 class Document {
  public:
   Document() = default;
@@ -66,8 +62,6 @@ class Document {
 
   [[nodiscard]] DueTimes due() const { return has_times_ ? stored_times() : DueTimes(); }
 
-  [[nodiscard]] bool has_digest(const ValueDigest& digest) const;
-
   // The gaps between the ids of its terms, as varints.
   [[nodiscard]] std::string_view term_ids() const { return {tail() + key_size_, terms_size_}; }
 
@@ -87,8 +81,7 @@ class Document {
   uint32_t key_size_ = 0;
   uint32_t terms_size_ = 0;
   Slot slot_{};
-  bool has_times_ : 1 = false;
-  bool has_digest_ : 1 = false;
+  bool has_times_ = false;
   bool is_rejected_ = false;
 };
 
@@ -144,7 +137,6 @@ class DocumentTable {
     double length = 0;
     std::string_view term_ids{};
     std::optional<RejectedField> rejected{};
-    std::optional<ValueDigest> digest{};  // never of a rejected key
   };
 
   // Both return null if there is no such document. A pointer is valid until its key changes.
@@ -179,10 +171,7 @@ class DocumentTable {
   [[nodiscard]] const DueList& due_fields() const { return due_fields_; }
 
   // Assigns last_id() + 1. REQUIRES: the key is not in the table.
-  void add(const NewDocument& added) { insert(++last_id_, added); }
-
-  // Gives the document the version and the times of `renewed`. REQUIRES: key and digest are equal.
-  void renew(DocId doc, NewDocument renewed);
+  void add(const NewDocument& added);
   void remove(const Document& document);
 
   [[nodiscard]] size_t memory() const;
@@ -198,7 +187,6 @@ class DocumentTable {
   };
 
   [[nodiscard]] ListPosition key_position(uint64_t hash, std::string_view key) const;
-  void insert(DocId doc, const NewDocument& added);
   void free_document(const Document& document);
 
   Owners by_id_;

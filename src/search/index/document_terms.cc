@@ -20,7 +20,7 @@ void DocumentTerms::add(size_t field, const FieldContent& content) {
   for (const std::string_view text : content.texts) {
     spend(text.size() / 4);
     // The text may be a single term, which is folded and copied before it is charged.
-    if (!memory_.ask((options.type == FieldType::text ? 3 : 2) * text.size())) return;
+    if (!memory_.ask(2 * text.size())) return;
   }
   if (options.type == FieldType::text) add_texts(field, content);
   if (options.type != FieldType::tag) return;
@@ -50,12 +50,7 @@ void DocumentTerms::add_texts(size_t field, const FieldContent& content) {
     const uint32_t first = position;
     for (Tokenizer words(text); !memory_.is_refused() && words.next(word);) {
       spend(kStepsToReadToken);
-      if (is_stop_word(schema_, word)) continue;
-      if (const auto dotless = dotless_term(schema_, words.spelling())) {
-        memory_.add(kOccurrenceBytes);
-        draft_of(TermSpace::words, *dotless).payload.add({ordinal, position});
-      }
-      add_word(word, {ordinal, position++});
+      if (!is_stop_word(schema_, word)) add_word(word, {ordinal, position++});
     }
     if (position != first) position += kPositionsBetweenValues - 1;
   }

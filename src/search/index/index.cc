@@ -7,7 +7,6 @@
 #include "search/index/document_cost.h"
 #include "search/index/document_reader.h"
 #include "search/index/document_terms.h"
-#include "search/index/value_digest.h"
 #include "search/text/analyzer.h"
 #include "search/vector/vector_index.h"
 
@@ -45,12 +44,10 @@ struct Index::Readers {
   Stemmer stemmer;
 };
 
-Index::Index(std::shared_ptr<const Schema> schema, Breather* breather, MemoryAccount* memory,
-             HashSecret secret)
+Index::Index(std::shared_ptr<const Schema> schema, Breather* breather, MemoryAccount* memory)
     : schema_(std::move(schema)),
       breath_(breather),
       account_(QUORIS_PLANTED("search: indexing asks for no memory") ? nullptr : memory),
-      secret_(secret),
       readers_(new Readers{DocumentReader(*schema_, breath_), Stemmer(schema_->language)}),
       columns_(schema_->fields.size()) {
   for (size_t i = 0; i < columns_.size(); ++i) {
@@ -66,30 +63,13 @@ bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
   const std::optional<DueTimes> due = readers_->fields.due_times(entry, over_ms, work);
   if (!due) return remove(entry.key(), work);
   work.spend(kStepsToFindDocumentByKey);
-  const Document* const old = documents_.find_any(entry.key());
-  if (old != nullptr && old->version() == entry.version() && old->due() == *due) return false;
-  ++changes_;
-  work.spend(kStepsToChangeDocument + entry.key().size() / kIndexedBytesPerStep);
-  MemoryCharge charge(account_);
-  DocumentTable::NewDocument added{.key = entry.key(), .version = entry.version(), .due = *due};
-  const auto contents = readers_->fields.read(entry, over_ms, work, charge);
-  if (contents && !charge.is_refused()) added.digest = digest_values(*contents, secret_, work);
-  // A paused job may have copied the document's other fields, or sorted it by its version.
-  if (old != nullptr && added.digest && old->has_digest(*added.digest) &&
-      (!is_watched() || QUORIS_PLANTED("search: a paused job misses an unindexed change"))) {
-    documents_.renew(old->id(), added);
-    return true;
+  if (const Document* old = documents_.find_any(entry.key())) {
+    if (old->version() == entry.version() && old->due() == *due) return false;
+    erase(*old, work);
   }
-  if (old != nullptr) erase(*old, work);
   const size_t before = memory();
-  if (charge.add(kDocumentRecordBytes + entry.key().size())) {
-    if (contents) {
-      add(added, *contents, work, charge);
-    } else {
-      added.rejected = contents.error();
-      documents_.add(added);
-    }
-  }
+  MemoryCharge charge(account_);
+  add(entry, *due, over_ms, work, charge);
   if (charge.is_refused()) {
     refusal_ = {.key = std::string(entry.key()),
                 .version = entry.version(),
@@ -98,6 +78,7 @@ bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
   } else if (charge.bytes() > kOutlierDocumentBytes) {
     outlier_bytes_ += net_growth(memory(), before);
   }
+  ++changes_;
   return true;
 }
 
@@ -110,13 +91,22 @@ bool Index::remove(std::string_view key, Work& work) {
   return true;
 }
 
-void Index::add(DocumentTable::NewDocument added, const std::vector<FieldContent>& contents,
-                Work& work, MemoryCharge& charge) {
+void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work,
+                MemoryCharge& charge) {
+  work.spend(kStepsToChangeDocument + entry.key().size() / kIndexedBytesPerStep);
+  DocumentTable::NewDocument added{.key = entry.key(), .version = entry.version(), .due = due};
+  const auto contents = readers_->fields.read(entry, over_ms, work, charge);
+  if (!charge.add(kDocumentRecordBytes + entry.key().size())) return;
+  if (!contents) {
+    added.rejected = contents.error();
+    return documents_.add(added);
+  }
+
   const DocId doc = documents_.last_id() + 1;
   DocumentTerms terms(*schema_, dictionary_, readers_->stemmer, work, breath_, charge);
   for (size_t i = 0; i < columns_.size(); ++i) {
     const Field& field = schema_->fields[i];
-    const FieldContent& content = contents[i];
+    const FieldContent& content = (*contents)[i];
     Column& column = columns_[i];
     terms.add(i, content);
     if (!charge.add(column_bytes(field, content)) || charge.is_refused()) return;
@@ -148,10 +138,6 @@ std::shared_ptr<RemovalLog> Index::watch_removals() const {
   auto log = std::make_shared<RemovalLog>();
   removal_logs_.emplace_back(log);
   return log;
-}
-
-bool Index::is_watched() const {
-  return !std::ranges::all_of(removal_logs_, [](const auto& watched) { return watched.expired(); });
 }
 
 void Index::erase(const Document& document, Work& work) {

@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "base/breath.h"
-#include "base/hash.h"
 #include "search/doc_id.h"
 #include "search/index/document_table.h"
 #include "search/index/field_values.h"
@@ -31,7 +30,6 @@
 namespace quoris::search {
 
 class VectorIndex;
-struct FieldContent;
 
 // The step for which an index was refused memory.
 struct IndexRefusal {
@@ -46,7 +44,7 @@ class Index {
   // The schema is shared with the catalog and with running queries. One document is indexed in one
   // call, so a huge one calls the breather, which must not use the index.
   explicit Index(std::shared_ptr<const Schema> schema, Breather* breather = nullptr,
-                 MemoryAccount* memory = nullptr, HashSecret secret = {});
+                 MemoryAccount* memory = nullptr);
   ~Index();
   Index(const Index&) = delete;
   Index& operator=(const Index&) = delete;
@@ -55,10 +53,9 @@ class Index {
 
   [[nodiscard]] const std::shared_ptr<const Schema>& shared_schema() const { return schema_; }
 
-  // Makes the key's document match the entry. It may keep its id if no indexed value has changed,
-  // and nobody watches removals. An entry of another type or with a part version has no document.
-  // Hash fields that have expired at `over_ms` are left out. The caller checks the key's prefix.
-  // Both return true if the index changed.
+  // Makes the key's document match the entry, under a new id unless it matches already. An entry of
+  // another type or with a part version has no document. Hash fields that have expired at `over_ms`
+  // are left out. The caller checks the key's prefix. Both return true if the index changed.
   bool put(const store::Entry& entry, Work& work, int64_t over_ms = kBeforeAllExpiry);
   bool remove(std::string_view key, Work& work);
 
@@ -126,15 +123,13 @@ class Index {
   struct Column;
   struct Readers;
 
-  void add(DocumentTable::NewDocument added, const std::vector<FieldContent>& contents, Work& work,
+  void add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work,
            MemoryCharge& charge);
-  [[nodiscard]] bool is_watched() const;
   void erase(const Document& document, Work& work);
 
   std::shared_ptr<const Schema> schema_;
   Breath breath_;
   MemoryAccount* account_;
-  HashSecret secret_;
   std::optional<IndexRefusal> refusal_;
   size_t outlier_bytes_ = 0;
   std::unique_ptr<Readers> readers_;

@@ -13,8 +13,6 @@ inline constexpr std::string_view kDialectHint = " (parameters and vectors need 
 inline constexpr std::string_view kGeoPlace = "Invalid GeoFilter lat/lon";
 inline constexpr std::string_view kGeoRadius = "Invalid GeoFilter radius";
 inline constexpr std::string_view kGeoUnit = "Invalid GeoFilter unit";
-inline constexpr std::string_view kNeedsIndexEmpty =
-    "Use `INDEXEMPTY` in field creation in order to index and query for empty strings";
 inline constexpr std::string_view kNegativeRadius =
     "Error parsing vector similarity query: negative radius given in a range query";
 inline constexpr std::string_view kCostlyWildcard =

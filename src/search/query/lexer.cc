@@ -15,17 +15,6 @@ bool is_blank(char c) { return static_cast<unsigned char>(c) <= ' '; }
 
 bool is_one_of(std::string_view bytes, char c) { return bytes.find(c) != std::string_view::npos; }
 
-template <class IsEscapable>
-std::string without_escapes(std::string_view text, const IsEscapable& is_escapable) {
-  std::string plain;
-  plain.reserve(text.size());
-  for (size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '\\' && at + 1 < text.size() && is_escapable(text[at + 1])) ++at;
-    plain += text[at];
-  }
-  return plain;
-}
-
 }  // namespace
 
 Token Lexer::peek() {
@@ -78,8 +67,6 @@ Token Lexer::scan() const {
     if (auto term = scan_term(c == '*' ? at + 1 : at)) {
       term->begin = at;
       term->has_star_before = c == '*';
-      term->has_plus_sign =
-          dialect_ > 1 && at > at_ && text_[at - 1] == '+' && c >= '0' && c <= '9';
       term->has_star_after = byte(term->end) == '*';
       if (term->has_star_after) ++term->end;
       return *term;
@@ -163,11 +150,13 @@ void Lexer::pass(const Token& token) {
 }
 
 std::string unescape(std::string_view text) {
-  return without_escapes(text, [](char) { return true; });
-}
-
-std::string unescape_parameter(std::string_view value) {
-  return without_escapes(value, [](char c) { return !is_word_byte(c) || c == '_'; });
+  std::string plain;
+  plain.reserve(text.size());
+  for (size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '\\' && at + 1 < text.size()) ++at;
+    plain += text[at];
+  }
+  return plain;
 }
 
 }  // namespace quoris::search::matching

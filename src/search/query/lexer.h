@@ -26,7 +26,6 @@ struct Token {
   std::string_view text{};  // with escapes, but without quotes, stars, `@` and `$`
   bool has_star_before = false;
   bool has_star_after = false;
-  bool has_plus_sign = false;  // before a digit, in dialect 2
   size_t begin = 0;
   size_t end = 0;
 
@@ -79,7 +78,5 @@ class Lexer {
 };
 
 [[nodiscard]] std::string unescape(std::string_view text);
-// Keeps a backslash before a letter or a digit, as in a Windows path.
-[[nodiscard]] std::string unescape_parameter(std::string_view value);
 
 }  // namespace quoris::search::matching

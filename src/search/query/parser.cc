@@ -112,7 +112,6 @@ class Parser {
   }
 
   Operand bare_operand() {
-    if (std::exchange(has_closed_group_, false)) return closed_group_;
     if (is_term(lexer().peek())) return words();
     const Token token = lexer().take();
     if (token.kind == TokenKind::field) return field(unescape(token.text));
@@ -123,22 +122,9 @@ class Parser {
       reader_.fail_at(token);
       return std::nullopt;
     }
-    return groups();
-  }
-
-  // Libraries spell a list as (((a | b) | c) | d), so a run of parentheses takes no recursion.
-  Operand groups() {
-    size_t open = 1;
-    for (; lexer().accept("("); ++open) {
-      if (open == kQueryNodesMax) reader_.fail_limit(kDepthMax, "levels of nesting");
-    }
-    for (;;) {
-      const Operand inner = expression();
-      reader_.expect(")");
-      if (--open == 0 || reader_.error()) return inner;
-      closed_group_ = inner;
-      has_closed_group_ = true;
-    }
+    const Operand inner = expression();
+    reader_.expect(")");
+    return inner;
   }
 
   Operand prefixed(NodeKind kind, Under under) {
@@ -216,14 +202,11 @@ class Parser {
       if (!is_term(token) || (token.kind == TokenKind::quoted && !is_modern_)) {
         reader_.fail_at(token);
       }
-      TermText value;
-      for (Token each = token;; each = lexer().take()) {
-        if (each.has_plus_sign) value.append({"+", "+"});
-        value.append(reader_.text_of(each));
-        if (!is_plain_term(token) || !is_plain_term(lexer().peek())) break;
-        value.append({" ", " "});
+      std::string value = reader_.text_of(token);
+      while (is_plain_term(token) && is_plain_term(lexer().peek())) {
+        value.append(" ").append(reader_.text_of(lexer().take()));
       }
-      return builder_.tag(tag_field, token, value);
+      return builder_.tag(tag_field, token, std::move(value));
     };
     const Operand any = list(NodeKind::any_of, tag, [&] { return lexer().accept("|"); });
     reader_.expect("}");
@@ -295,14 +278,11 @@ class Parser {
     return reader_.value_of(token);
   }
 
-  bool is_modern_;  // dialect 2 or later
+  bool is_modern_;  // dialect 2
   Reader reader_;
   TreeBuilder builder_;
   FieldMask fields_;  // those that the enclosing `@field:` and INFIELDS allow
   size_t depth_ = 0;
-  // The first operand of the next expression, if groups() has parsed it already.
-  bool has_closed_group_ = false;
-  Operand closed_group_;
 };
 
 }  // namespace

@@ -23,27 +23,17 @@ struct NumericFilter {
   std::string max{};
 };
 
-struct GeoFilter {
-  std::string field{};
-  double longitude = 0;
-  double latitude = 0;
-  double radius = 0;
-  std::string unit{};
-};
-
 // The command's options that decide which documents match.
 struct QueryOptions {
   int dialect = 1;
   std::map<std::string, std::string, std::less<>> params{};
   bool verbatim = false;
-  bool keeps_stop_words = false;
   std::optional<Language> language{};  // default: the schema's
   int64_t slop = -1;                   // negative: any distance
   bool in_order = false;
   std::vector<std::string> in_fields{};  // empty: all
   std::optional<std::vector<std::string>> in_keys{};
   std::vector<NumericFilter> filters{};
-  std::vector<GeoFilter> geo_filters{};
 };
 
 struct QueryTree;
@@ -57,8 +47,6 @@ struct Query {
   std::vector<std::string> distances{};
   // Whether BM25STD scores depend on Statistics.
   bool needs_statistics = false;
-  // The query is `*`, which gives each document the SCORE of the index.
-  bool is_star = false;
 };
 
 [[nodiscard]] Result<Query> parse_query(std::string_view text, const QueryOptions& options,

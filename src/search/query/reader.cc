@@ -51,17 +51,11 @@ Token Reader::expect(TokenKind kind) {
   return token;
 }
 
-TermText Reader::text_of(const Token& token) {
+std::string Reader::text_of(const Token& token) {
   count_token();
-  if (token.kind == TokenKind::parameter) {
-    const std::string_view value = parameter(token, token.text);
-    return {.literal = std::string(value), .unescaped = unescape_parameter(value)};
-  }
-  const std::string text =
-      token.kind != TokenKind::wildcard
-          ? unescape(token.text)
-          : std::string(token.text.starts_with('$') ? value_of(token) : token.text);
-  return {.literal = text, .unescaped = text};
+  if (token.kind == TokenKind::parameter) return std::string(parameter(token, token.text));
+  if (token.kind != TokenKind::wildcard) return unescape(token.text);
+  return std::string(token.text.starts_with('$') ? value_of(token) : token.text);
 }
 
 std::string_view Reader::value_of(const Token& argument) {

@@ -22,17 +22,6 @@ struct Bound {
 
 [[nodiscard]] std::optional<Bound> parse_bound(std::string_view text);
 
-// The text of a term. A parameter matches both as it is, and without its escapes.
-struct TermText {
-  std::string literal{};
-  std::string unescaped{};
-
-  void append(const TermText& more) {
-    literal += more.literal;
-    unescaped += more.unescaped;
-  }
-};
-
 class Reader {
  public:
   // The caller keeps both alive.
@@ -51,7 +40,7 @@ class Reader {
   [[nodiscard]] Token expect(TokenKind kind);
 
   // Returns a token's text without escapes, or a parameter's value. A wildcard keeps its escapes.
-  [[nodiscard]] TermText text_of(const Token& token);
+  [[nodiscard]] std::string text_of(const Token& token);
   // Returns the argument itself, or its value if it names a parameter.
   [[nodiscard]] std::string_view value_of(const Token& argument);
   [[nodiscard]] Bound take_bound();

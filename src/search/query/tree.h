@@ -65,7 +65,6 @@ struct Node {
   bool has_positions = false;
   // An ancestor compares this node's positions.
   bool is_compared = false;
-  uint16_t height = 0;  // 0 for a leaf
 
   [[nodiscard]] bool compares_positions() const {
     return kind == NodeKind::all_of && has_positions && (slop >= 0 || in_order);

@@ -21,28 +21,11 @@ constexpr size_t kVectorClausesMax = 256;
 // It keeps products of weights, and scores, finite.
 constexpr double kWeightMax = 1e100;
 
-// Some functions recurse over the tree. One level of nesting makes at most three nodes.
-constexpr size_t kTreeHeightMax = 4 * kDepthMax;
-
-std::optional<PatternShape> affix_shape(bool has_star_before, bool has_star_after) {
-  if (!has_star_before && !has_star_after) return std::nullopt;
-  if (!has_star_before) return PatternShape{.kind = PatternKind::prefix};
-  return PatternShape{.kind = has_star_after ? PatternKind::infix : PatternKind::suffix};
-}
-
-std::optional<PatternShape> pattern_shape(const Token& token) {
-  if (token.kind == TokenKind::wildcard) return PatternShape{.kind = PatternKind::wildcard};
-  return affix_shape(token.has_star_before, token.has_star_after);
-}
-
-bool is_affix(std::optional<PatternShape> shape) {
-  return shape && shape->kind != PatternKind::wildcard && shape->kind != PatternKind::fuzzy;
-}
-
-// Returns true if a parent of this kind means the same with the node's children as its own.
-bool merges_into(NodeKind parent, const Node& node) {
-  return node.kind == parent && node.weight == 1 &&
-         (parent == NodeKind::any_of || (parent == NodeKind::all_of && !node.has_positions));
+std::optional<PatternKind> pattern_kind(const Token& token) {
+  if (token.kind == TokenKind::wildcard) return PatternKind::wildcard;
+  if (!token.has_star()) return std::nullopt;
+  if (!token.has_star_before) return PatternKind::prefix;
+  return token.has_star_after ? PatternKind::infix : PatternKind::suffix;
 }
 
 Node scored_leaf(Term term, const FieldMask& fields) {
@@ -81,39 +64,26 @@ FieldMask TreeBuilder::narrow(const FieldMask& outer, const std::vector<std::str
 
 NodeIndex TreeBuilder::everything() { return add({.kind = NodeKind::everything}); }
 
-template <class Build>
-Operand TreeBuilder::either_spelling(const TermText& value, const Build& build) {
-  const Operand literal = build(value.literal);
-  if (value.unescaped == value.literal) return literal;
-  return combine(NodeKind::any_of, {literal, build(value.unescaped)});
-}
-
 Operand TreeBuilder::text(const Token& token, const FieldMask& fields) {
-  const auto shape = pattern_shape(token);
-  if (!shape && token.kind == TokenKind::quoted) return phrase(token, fields);
-  return either_spelling(reader_.text_of(token),
-                         [&](std::string_view value) { return pieces(value, shape, fields); });
+  const auto kind = pattern_kind(token);
+  if (!kind && token.kind == TokenKind::quoted) return phrase(token, fields);
+  std::string folded = fold_case(reader_.text_of(token));
+  if (kind) return pattern({.kind = *kind}, {.text = std::move(folded)}, fields);
+  if (is_stop_word(schema_, folded)) return std::nullopt;
+  return word(std::move(folded), !options_.verbatim && has_stemmed_field(fields), fields);
 }
 
-Operand TreeBuilder::fuzzy(const Token& token, uint8_t edits, const FieldMask& fields) {
-  const PatternShape shape{.kind = PatternKind::fuzzy, .edits = edits};
-  return either_spelling(reader_.text_of(token),
-                         [&](std::string_view value) { return pieces(value, shape, fields); });
+NodeIndex TreeBuilder::fuzzy(const Token& token, uint8_t edits, const FieldMask& fields) {
+  return pattern({.kind = PatternKind::fuzzy, .edits = edits},
+                 {.text = fold_case(reader_.text_of(token))}, fields);
 }
 
-Operand TreeBuilder::tag(std::optional<size_t> field, const Token& token, const TermText& value) {
+NodeIndex TreeBuilder::tag(std::optional<size_t> field, const Token& token, std::string value) {
   if (!field) return add({});
-  const Field& definition = schema_.fields[*field];
-  const auto shape = pattern_shape(token);
-  if (!shape && value.literal.empty() && !definition.index_empty) {
-    reader_.fail(errors::kNeedsIndexEmpty);
-  }
-  return either_spelling(value, [&](const std::string& spelling) {
-    Term term{.space = tag_space(*field),
-              .text = definition.case_sensitive ? spelling : fold_case(spelling)};
-    if (is_affix(shape) && term.text.size() < kAffixBytesMin) return add({});
-    return shape ? pattern(*shape, std::move(term), {}) : add(scored_leaf(std::move(term), {}));
-  });
+  if (!schema_.fields[*field].case_sensitive) value = fold_case(value);
+  Term term{.space = tag_space(*field), .text = std::move(value)};
+  if (const auto kind = pattern_kind(token)) return pattern({.kind = *kind}, std::move(term), {});
+  return add(scored_leaf(std::move(term), {}));
 }
 
 NodeIndex TreeBuilder::range(std::string_view name, Bound min, Bound max) {
@@ -160,17 +130,6 @@ Operand TreeBuilder::combine(NodeKind kind, const std::vector<Operand>& operands
   }
   if (node.children.empty()) return std::nullopt;
   if (node.children.size() == 1 && !is_unary) return node.children[0];
-  Node& first = tree_.nodes[node.children[0]];
-  const bool merges = merges_into(kind, first) && !reader_.error();
-  if (merges) --first.height;
-  for (const NodeIndex child : node.children) {
-    node.height = std::max(node.height, tree_.nodes[child].height);
-  }
-  if (++node.height > kTreeHeightMax) reader_.fail_limit(kDepthMax, "levels of nesting");
-  if (merges) {
-    first.children.insert(first.children.end(), node.children.begin() + 1, node.children.end());
-    node.children = std::exchange(first, Node()).children;
-  }
   return add(std::move(node));
 }
 
@@ -213,9 +172,8 @@ void TreeBuilder::set_nearest_option(std::string_view name, std::string_view val
 }
 
 Result<Query> TreeBuilder::finish(Operand root) {
-  const bool is_star = root && tree_.nodes[*root].kind == NodeKind::everything && !tree_.nearest;
   add_filters(root ? *root : add({}));
-  Query query{.distances = list_distances(), .is_star = is_star};
+  Query query{.distances = list_distances()};
   if (reader_.error()) return *reader_.error();
   inherit();
   if (tree_.nearest) query.nearest = tree_.vectors[*tree_.nearest].query.k;
@@ -235,57 +193,9 @@ NodeIndex TreeBuilder::add(Node node) {
   return tree_.root();
 }
 
-// A word with blanks or punctuation outside ASCII is the phrase of its pieces. Its stars and its
-// inflection stay at its ends.
-Operand TreeBuilder::pieces(std::string_view value, std::optional<PatternShape> shape,
-                            const FieldMask& fields) {
-  const bool stems = !shape && !options_.verbatim && has_stemmed_field(fields);
-  const bool is_empty = value.empty();
-  std::string_view piece = take_word_piece(value);
-  std::string_view next = take_word_piece(value);
-  if (next.empty()) {
-    if (!shape) return piece.empty() && !is_empty ? Operand() : word(piece, stems, fields);
-    if (is_affix(shape) && piece.size() < kAffixBytesMin) return add({});
-    return pattern(*shape, {.text = fold_word(piece)}, fields);
-  }
-  std::vector<Operand> words;
-  for (; !piece.empty() && !reader_.error(); piece = std::exchange(next, take_word_piece(value))) {
-    reader_.count_token();
-    std::optional<PatternShape> own = shape;
-    if (is_affix(shape)) {
-      own = affix_shape(words.empty() && shape->kind != PatternKind::prefix,
-                        next.empty() && shape->kind != PatternKind::suffix);
-    } else if (is_dropped(fold_word(piece))) {
-      continue;
-    }
-    words.push_back(own ? pattern(*own, {.text = fold_word(piece)}, fields)
-                        : word(piece, stems && next.empty(), fields));
-  }
-  return in_sequence(words);
-}
-
-bool TreeBuilder::is_dropped(std::string_view folded) const {
-  return !options_.keeps_stop_words && !folded.empty() && is_stop_word(schema_, folded);
-}
-
-// As in RediSearch, one of the named fields suffices, and a query that names none passes.
-void TreeBuilder::require_index_empty(const FieldMask& fields) {
-  bool has_field = false;
-  for (size_t i = 0; i < fields.size(); ++i) {
-    if (fields[i] && schema_.fields[i].index_empty) return;
-    has_field = has_field || fields[i];
-  }
-  if (has_field) reader_.fail(errors::kNeedsIndexEmpty);
-}
-
 // A word matches itself, the other words with its stem, and that stem as a word.
-Operand TreeBuilder::word(std::string_view spelling, bool stems, const FieldMask& fields) {
-  std::string folded = fold_word(spelling);
-  if (is_dropped(folded)) return std::nullopt;
-  if (folded.empty()) require_index_empty(fields);
+NodeIndex TreeBuilder::word(std::string folded, bool stems, const FieldMask& fields) {
   Node node = scored_leaf({.text = std::move(folded)}, fields);
-  if (auto dotless = dotless_term(schema_, spelling))
-    node.terms.push_back({.text = std::move(*dotless)});
   if (stems) {
     std::string stem(stemmer_.stem(node.terms[0].text));
     node.terms.reserve(3);
@@ -300,26 +210,19 @@ Operand TreeBuilder::phrase(const Token& token, const FieldMask& fields) {
     if (options_.dialect == 1) reader_.fail_at(token);
     return word("", false, fields);
   }
-  // A stop word may also be a piece of a longer word, such as "it" before a curly apostrophe.
-  std::string_view rest = token.text;
-  const bool refuses_stop_word = options_.dialect == 1 && take_word_piece(rest) == token.text;
   std::vector<Operand> words;
   std::string each;
   for (Tokenizer tokenizer(token.text); !reader_.error() && tokenizer.next(each);) {
     reader_.count_token();
-    if (const Operand kept = word(tokenizer.spelling(), false, fields)) {
-      words.push_back(kept);
-    } else if (refuses_stop_word && words.empty()) {
+    if (!is_stop_word(schema_, each)) {
+      words.emplace_back(word(each, false, fields));
+    } else if (options_.dialect == 1 && words.empty()) {
       // redis-om expects this error, and explains it to its user.
       reader_.fail(errors::syntax(token.begin + 1, each));
     }
   }
-  return words.empty() ? add({}) : in_sequence(words);
-}
-
-Operand TreeBuilder::in_sequence(const std::vector<Operand>& words) {
   const Operand all = combine(NodeKind::all_of, words);
-  if (!all) return all;
+  if (!all) return add({});
   tree_.nodes[*all].slop = 0;
   tree_.nodes[*all].in_order = true;
   tree_.nodes[*all].is_phrase = true;
@@ -327,7 +230,9 @@ Operand TreeBuilder::in_sequence(const std::vector<Operand>& words) {
 }
 
 NodeIndex TreeBuilder::pattern(PatternShape shape, Term term, const FieldMask& fields) {
-  if (!is_affix(shape) && term.text.size() > kPatternBytesMax) {
+  const bool is_affix = shape.kind != PatternKind::wildcard && shape.kind != PatternKind::fuzzy;
+  if (is_affix && term.text.size() < kAffixBytesMin) return add({});
+  if (!is_affix && term.text.size() > kPatternBytesMax) {
     reader_.fail_limit(kPatternBytesMax, "bytes in a wildcard or fuzzy word");
   }
   Node node = scored_leaf(std::move(term), fields);
@@ -383,7 +288,7 @@ double TreeBuilder::number(std::string_view name, std::string_view value) {
 }
 
 void TreeBuilder::add_filters(NodeIndex root) {
-  if (options_.filters.empty() && options_.geo_filters.empty() && !options_.in_keys) return;
+  if (options_.filters.empty() && !options_.in_keys) return;
   std::vector<Operand> operands{root};
   for (const NumericFilter& filter : options_.filters) {
     const auto min = parse_bound(filter.min);
@@ -391,11 +296,6 @@ void TreeBuilder::add_filters(NodeIndex root) {
     if (!min || !max) reader_.fail(errors::invalid_value(min ? filter.max : filter.min, "FILTER"));
     if (reader_.error()) return;
     operands.emplace_back(range(filter.field, *min, *max));
-  }
-  for (const GeoFilter& filter : options_.geo_filters) {
-    operands.emplace_back(circle(filter.field,
-                                 {.longitude = filter.longitude, .latitude = filter.latitude},
-                                 filter.radius, filter.unit));
   }
   if (options_.in_keys) {
     if (options_.in_keys->size() > kQueryNodesMax)

@@ -30,9 +30,9 @@ class TreeBuilder {
   [[nodiscard]] NodeIndex everything();
   // The token is a word, a parameter, a phrase or a pattern.
   [[nodiscard]] Operand text(const Token& token, const FieldMask& fields);
-  [[nodiscard]] Operand fuzzy(const Token& token, uint8_t edits, const FieldMask& fields);
+  [[nodiscard]] NodeIndex fuzzy(const Token& token, uint8_t edits, const FieldMask& fields);
   // The token says whether the value is a pattern.
-  [[nodiscard]] Operand tag(std::optional<size_t> field, const Token& token, const TermText& value);
+  [[nodiscard]] NodeIndex tag(std::optional<size_t> field, const Token& token, std::string value);
   [[nodiscard]] NodeIndex range(std::string_view name, Bound min, Bound max);
   [[nodiscard]] NodeIndex circle(std::string_view name, command::geo::Place centre, double radius,
                                  std::string_view unit);
@@ -44,19 +44,12 @@ class TreeBuilder {
   void set_nearest(std::string_view name, std::string_view blob, uint64_t k);
   void set_nearest_option(std::string_view name, std::string_view value);
 
-  // Applies FILTER, GEOFILTER and INKEYS. REQUIRES: the root is the last node that was made.
+  // Applies FILTER and INKEYS. REQUIRES: the root is the last node that was made.
   [[nodiscard]] Result<Query> finish(Operand root);
 
  private:
   NodeIndex add(Node node);
-  template <class Build>
-  [[nodiscard]] Operand either_spelling(const TermText& value, const Build& build);
-  [[nodiscard]] Operand pieces(std::string_view value, std::optional<PatternShape> shape,
-                               const FieldMask& fields);
-  [[nodiscard]] Operand word(std::string_view spelling, bool stems, const FieldMask& fields);
-  [[nodiscard]] bool is_dropped(std::string_view folded) const;
-  void require_index_empty(const FieldMask& fields);
-  [[nodiscard]] Operand in_sequence(const std::vector<Operand>& words);
+  [[nodiscard]] NodeIndex word(std::string folded, bool stems, const FieldMask& fields);
   [[nodiscard]] Operand phrase(const Token& token, const FieldMask& fields);
   [[nodiscard]] NodeIndex pattern(PatternShape shape, Term term, const FieldMask& fields);
   [[nodiscard]] bool has_stemmed_field(const FieldMask& fields) const;

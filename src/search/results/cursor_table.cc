@@ -67,7 +67,7 @@ Status CursorTable::execute(std::span<const std::string_view> words, const Schem
     CursorOptions& options = *cursor.rows.request.cursor;
     if (*count > 0) options.count = std::min<size_t>(*count, cursor.rows.count);
     cursor.deadline_ms = caller.monotonic_ms + options.idle_ms;
-    write_page(cursor, found->first, std::nullopt, reply);
+    write_page(cursor, found->first, 0, reply);
   } else {
     reply.ok();
   }
@@ -86,22 +86,13 @@ void CursorTable::for_each_idle(const std::function<void(uint64_t id, size_t byt
   }
 }
 
-CursorCounts CursorTable::counts(std::string_view index) const {
-  CursorCounts found{.of_node = cursors_.size()};
-  for (const auto& [id, cursor] : cursors_) {
-    if (cursor.rows.request.schema->name == index) ++found.of_index;
-  }
-  return found;
-}
-
 void CursorTable::shed(uint64_t id) {
   const Cursor& cursor = cursors_.at(id);
   if (cursor.on_shed) cursor.on_shed(cursor.rows.charge.bytes());
   cursors_.erase(id);
 }
 
-void CursorTable::write_page(Cursor& cursor, uint64_t id, std::optional<size_t> total,
-                             resp::ReplyWriter& reply) {
+void CursorTable::write_page(Cursor& cursor, uint64_t id, size_t total, resp::ReplyWriter& reply) {
   // A page is written in one step, so it ends early when it has reached this size.
   constexpr size_t kPageBytesMax = 2 << 20;
   CursorRows& rows = cursor.rows;
@@ -129,9 +120,9 @@ void CursorTable::write_page(Cursor& cursor, uint64_t id, std::optional<size_t> 
     }
   }
   reply.array(2);
-  write_result_header(rows.request, total.value_or(written), written, reply);
+  write_result_header(rows.request, total, written, reply);
   reply.out().splice(std::move(page));
-  write_result_trailer(rows.request, total.value_or(written), reply);
+  write_result_trailer(rows.request, total, reply);
   reply.integer(rows.count == 0 ? 0 : static_cast<int64_t>(id));
 }
 

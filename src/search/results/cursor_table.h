@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,7 +14,6 @@
 
 #include "base/result.h"
 #include "resp/reply_writer.h"
-#include "search/index_usage.h"
 #include "search/memory_account.h"
 #include "search/results/request.h"
 
@@ -57,8 +55,6 @@ class CursorTable {
 
   [[nodiscard]] size_t size() const { return cursors_.size(); }
 
-  [[nodiscard]] CursorCounts counts(std::string_view index) const;
-
  private:
   struct Cursor {
     CursorRows rows{};
@@ -70,9 +66,7 @@ class CursorTable {
     size_t offset = 0;
   };
 
-  // Without a total, the page begins with the number of its own rows.
-  static void write_page(Cursor& cursor, uint64_t id, std::optional<size_t> total,
-                         resp::ReplyWriter& reply);
+  static void write_page(Cursor& cursor, uint64_t id, size_t total, resp::ReplyWriter& reply);
 
   std::map<uint64_t, Cursor> cursors_;
 };

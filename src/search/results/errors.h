@@ -18,11 +18,9 @@ inline constexpr const char* kTooManyWords = "ERR the query has more than 131072
 inline constexpr const char* kTooManyColumns = "ERR the query uses more than 4096 properties";
 inline constexpr const char* kTooManySteps = "ERR the pipeline has more than 1024 steps";
 inline constexpr const char* kTooManyRows =
-    "ERR the reply has more than {} rows; use LIMIT or WITHCURSOR";
-inline constexpr const char* kLimitTooLarge = "LIMIT exceeds maximum of {}";
-inline constexpr const char* kOffsetTooLarge = "OFFSET exceeds maximum of {}";
-inline constexpr const char* kDialect = "DIALECT {} is not supported; use 1 to 4";
-inline constexpr const char* kJsonDialect = "DIALECT {} is not supported on JSON; use 1 or 2";
+    "ERR the reply has more than 1000000 rows; use LIMIT or WITHCURSOR";
+inline constexpr const char* kLimitTooLarge = "{} exceeds maximum of 1000000";
+inline constexpr const char* kDialect = "DIALECT {} is not supported; use 1 or 2";
 inline constexpr const char* kLanguage = "No such language `{}`";
 inline constexpr const char* kParameterPairs = "Parameters must be specified in PARAM VALUE pairs";
 inline constexpr const char* kDuplicateParameter = "Duplicate parameter `{}`";

@@ -22,8 +22,6 @@ Cell HitReader::read(const CellSource& source) {
       return Cell::of(document().key());
     case Kind::score:
       return Cell::of(hit_.score);
-    case Kind::index_score:
-      return Cell::of(view_.index.schema().score);
     case Kind::distance:
       return or_missing(context_.matcher.distance(source.position, hit_.doc));
     case Kind::sort_text:

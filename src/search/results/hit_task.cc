@@ -167,8 +167,8 @@ class HitTask final : public PartTask {
       return false;
     }
     const double score = reader.read(*plan_.rank).number;
-    return score < worst.score || (score == worst.score && !plan_.reverses_ties &&
-                                   raw(reader.document().version()) > worst.version);
+    return score < worst.score ||
+           (score == worst.score && raw(reader.document().version()) > worst.version);
   }
 
   // Sets key_, and returns true, if the hit ranks before the cutoff.
@@ -179,13 +179,8 @@ class HitTask final : public PartTask {
       context_.row.touch(key_.size());
       if (cutoff != nullptr && key_ > *cutoff) return false;
     }
-    const uint64_t version = raw(reader.document().version());
-    append_sort_key(key_, plan_.reverses_ties ? ~version : version);
-    if (plan_.reverses_ties) {
-      append_sort_key(key_, Cell::of(reader.document().key()), true);
-    } else {
-      key_ += reader.document().key();
-    }
+    append_sort_key(key_, raw(reader.document().version()));
+    key_ += reader.document().key();
     context_.row.touch(key_.size());
     return cutoff == nullptr || key_ < *cutoff;
   }

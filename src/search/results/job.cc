@@ -1,9 +1,7 @@
 #include "search/results/job.h"
 
 #include <algorithm>
-#include <map>
 
-#include "base/field_codec.h"
 #include "search/index/index.h"
 #include "search/results/errors.h"
 #include "search/results/part_task.h"
@@ -43,9 +41,7 @@ std::string describe_rejected_field(const Schema& schema, RejectedField rejected
 class InfoTask final : public PartTask {
  public:
   Result<bool> run(const PartView& view, Work& work) override {
-    if (!count_failures(view, work)) return false;
-    for (const auto& [field, failures] : by_field_)
-      answer.blocks.push_back(encode_fields(failures));
+    if (!find_failure(view, work)) return false;
     const Index& index = view.index;
     const DocumentTotals totals = visible_totals(index.documents(), view.scope, work);
     answer.total = totals.documents;
@@ -69,32 +65,21 @@ class InfoTask final : public PartTask {
     return scope.slots.empty() || scope.slots[raw(document.slot())];
   }
 
-  // Returns false if it needs another slice. Keys that are written meanwhile don't prolong it.
-  bool count_failures(const PartView& view, Work& work) {
+  // Reports the first rejected key in the scope, if any. Returns false if it needs another slice.
+  bool find_failure(const PartView& view, Work& work) {
     constexpr size_t kStepsPerRejectedKey = 5;
-    if (last_counted_ == kNoDoc) last_id_ = view.index.documents().last_id();
-    while (const Document* rejected = view.index.documents().next_rejected(last_counted_ + 1)) {
-      if (rejected->id() > last_id_) break;
+    while (const Document* rejected = view.index.documents().next_rejected(last_hidden_ + 1)) {
       if (has_slot_of(view.scope, *rejected) && rejected->due().key_ms > view.scope.now_ms &&
           !view.scope.excluded_keys.contains(rejected->key())) {
-        count_failure(view.index.schema(), *rejected);
+        answer.failed_key = rejected->key().substr(0, kReportedKeyBytesMax);
+        answer.failure = describe_rejected_field(view.index.schema(), rejected->rejected_field());
+        break;
       }
-      last_counted_ = rejected->id();
+      last_hidden_ = rejected->id();
       work.spend(kStepsPerRejectedKey);
       if (work.is_spent()) return false;
     }
     return true;
-  }
-
-  void count_failure(const Schema& schema, const Document& rejected) {
-    FieldFailures& failures = by_field_[rejected.rejected_field().position];
-    if (failures.count++ > 0) return;
-    failures.field = rejected.rejected_field().position;
-    failures.key = rejected.key().substr(0, kReportedKeyBytesMax);
-    failures.reason = describe_rejected_field(schema, rejected.rejected_field());
-    if (by_field_.size() > 1) return;
-    answer.failed_key = failures.key;
-    answer.failure = failures.reason;
   }
 
   DocumentTotals visible_totals(const DocumentTable& documents, const Scope& scope, Work& work) {
@@ -117,9 +102,7 @@ class InfoTask final : public PartTask {
     return totals;
   }
 
-  DocId last_counted_ = kNoDoc;
-  DocId last_id_ = kNoDoc;
-  std::map<size_t, FieldFailures> by_field_;
+  DocId last_hidden_ = kNoDoc;
 };
 
 // Walks the field's tags, and finds one visible document for each. A walk that meets a change has

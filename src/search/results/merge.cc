@@ -89,9 +89,8 @@ class OutputStage final : public RowStage {
       // Only an unlimited page repeats the names of the columns without a bound.
       if (request_.cursor->count == SIZE_MAX)
         context.check_memory(rows_.reply_charge.add(name_bytes_));
-    } else if (rows_.count > request_.plan->rows_max) {
-      context.fail(request_errors::make(request_errors::kTooManyRows,
-                                        std::to_string(request_.plan->rows_max)));
+    } else if (rows_.count > kResultsMax) {
+      context.fail(request_errors::make(request_errors::kTooManyRows));
     } else if (context.check_memory(rows_.reply_charge.resize(rows_.reply.memory() + bytes))) {
       write_result_row(request_, row, writer_);
     }
@@ -115,7 +114,7 @@ class Merge::State {
         pipeline(request.plan->width, options.memory) {
     if (request.kind == RequestKind::info) {
       resp::ReplyWriter writer(rows.reply, options.protocol);
-      write_index_info(*request.schema, partials, options.usage, options.cursors, writer);
+      write_index_info(*request.schema, partials, writer);
       return;
     }
     const RequestPlan& plan = *request.plan;

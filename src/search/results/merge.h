@@ -20,10 +20,8 @@ namespace quoris::search {
 
 struct MergeOptions {
   resp::Protocol protocol = resp::Protocol::resp2;
-  HashSecret secret{};  // for the tables of GROUPBY, and for RANDOM_SAMPLE
+  HashSecret secret{};  // for the tables of GROUPBY
   MemoryAccount* memory = nullptr;
-  IndexUsage usage{};
-  CursorCounts cursors{};
 };
 
 class Merge {

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/fields.h"
 #include "base/result.h"
 #include "search/memory_account.h"
 #include "search/query/scope.h"
@@ -33,18 +32,6 @@ struct IndexCounts {
   double progress = 1;  // from 0 to 1
 };
 
-// The keys that one field keeps out of the index, with one example.
-struct FieldFailures {
-  uint64_t field = 0;
-  uint64_t count = 0;
-  std::string key = "N/A";
-  std::string reason = "N/A";
-
-  static constexpr FieldList<&FieldFailures::field, &FieldFailures::count, &FieldFailures::key,
-                             &FieldFailures::reason>
-      kFields{};
-};
-
 // The default value is the answer of a part without documents.
 struct Partial {
   uint64_t total = 0;    // the matching documents
@@ -57,7 +44,6 @@ struct Partial {
   std::string failed_key{};
   std::string failure{};
   // Blocks of records (aggregate/records.h), in any order. The merge validates them as it reads.
-  // For FT.INFO each is an encoded FieldFailures, which 0.5.0 neither sends nor reads.
   std::vector<std::string> blocks{};
 
   [[nodiscard]] size_t memory() const;

@@ -25,8 +25,6 @@ std::optional<Reducer::Kind> find_reducer(std::string_view name) {
       {"MAX", Reducer::Kind::max},
       {"AVG", Reducer::Kind::avg},
       {"STDDEV", Reducer::Kind::stddev},
-      {"QUANTILE", Reducer::Kind::quantile},
-      {"RANDOM_SAMPLE", Reducer::Kind::random_sample},
   });
   for (const auto& [known, kind] : kReducers) {
     if (equals_ignoring_case(known, name)) return kind;
@@ -53,7 +51,7 @@ bool arrange_in_jobs(const CellSource* rank, bool is_descending, RowWindow windo
         rank->kind == CellSource::Kind::distance && rank->position == 0 && !is_descending;
     if (plan.query.nearest && !is_nearest_first) return false;
     plan.rank = *rank;
-    plan.is_descending = plan.reverses_ties = is_descending;
+    plan.is_descending = is_descending;
   }
   plan.window.end = std::min(plan.window.end, window.end);
   plan.window.first = std::min(plan.window.end, window.first);
@@ -96,12 +94,7 @@ class RequestPlanner {
     const RequestClause& clause = options_.clauses[0];
     add_input({.kind = Kind::key});
     plan_.shows_score = options_.with_scores;
-    if (plan_.shows_score) add_score();
-    if (options_.with_sort_keys) {
-      const auto source =
-          clause.sort_keys.empty() ? std::nullopt : sort_source(clause.sort_keys[0].name);
-      plan_.sort_key = add_input(source.value_or(CellSource()));
-    }
+    if (plan_.shows_score) add_input({.kind = Kind::score});
     plan_.shows_content =
         !options_.no_content && !(options_.returned && options_.returned->empty());
     if (plan_.shows_content) show_content(clause);
@@ -113,15 +106,13 @@ class RequestPlanner {
       if (!rank) return request_errors::make(request_errors::kUnknownProperty, key.name);
       if (!arrange_in_jobs(&*rank, key.is_descending, window, plan_)) {
         const SortColumn by{.column = add_input(*rank), .is_descending = key.is_descending};
-        plan_.steps.emplace_back(
-            ArrangeStep{.keys = {by}, .window = window, .reverses_ties = by.is_descending});
+        plan_.steps.emplace_back(ArrangeStep{.keys = {by}, .window = window});
       }
     } else if (plan_.query.nearest || window.end == 0) {
       arrange_in_jobs(nullptr, false, window, plan_);
     } else {
       const CellSource score{.kind = Kind::score};
       arrange_in_jobs(&score, true, window, plan_);
-      plan_.reverses_ties = false;
       plan_.scorer = options_.scorer;
     }
     return error_ ? Status(*error_) : ok();
@@ -129,7 +120,7 @@ class RequestPlanner {
 
   Status aggregate() {
     for (const std::string& name : plan_.query.distances) load(name, name);
-    if (options_.with_scores) name_column("__score", add_score());
+    if (options_.with_scores) name_column("__score", add_input({.kind = Kind::score}));
     expression_names_.params = &options_.query.params;
     expression_names_.column = [this](std::string_view name) -> Result<size_t> {
       const size_t found = resolve(name);
@@ -206,7 +197,6 @@ class RequestPlanner {
       const size_t column = resolve(key.name);
       if (std::ranges::find(step.keys, column, &SortColumn::column) != step.keys.end()) continue;
       step.keys.push_back({.column = column, .is_descending = key.is_descending});
-      step.reverses_ties = key.is_descending && !is_grouped_;
     }
     plan_.steps.emplace_back(std::move(step));
   }
@@ -242,17 +232,6 @@ class RequestPlanner {
       reducer.by = SortColumn{.column = resolve(property_name(words[2])),
                               .is_descending = is_descending.value_or(false)};
       expected = is_descending ? 4 : 3;
-    }
-    if (reducer.kind == Reducer::Kind::quantile || reducer.kind == Reducer::Kind::random_sample) {
-      constexpr double kSampleMax = 1000;
-      const bool is_quantile = reducer.kind == Reducer::Kind::quantile;
-      // A quantile is exact, so its third argument, the resolution, is ignored.
-      expected = is_quantile && words.size() == 3 ? 3 : 2;
-      reducer.amount = words.size() < 2 ? -1 : parse_double(words[1]).value_or(-1);
-      if (reducer.amount < 0 || reducer.amount > (is_quantile ? 1 : kSampleMax) ||
-          (!is_quantile && !parse_uint64(words[1]))) {
-        fail(request_errors::kReducerArguments, named.function);
-      }
     }
     if (words.size() != expected) fail(request_errors::kReducerArguments, named.function);
     return reducer;
@@ -334,10 +313,6 @@ class RequestPlanner {
   size_t add_input(CellSource source) {
     plan_.inputs.push_back({.source = std::move(source), .column = add_column()});
     return plan_.inputs.back().column;
-  }
-
-  size_t add_score() {
-    return add_input({.kind = plan_.query.is_star ? Kind::index_score : Kind::score});
   }
 
   size_t add_column() {

@@ -1,7 +1,5 @@
 #include "search/results/replies.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "search/results/request_plan.h"
@@ -49,15 +47,9 @@ void write_row_content(const RequestPlan& plan, const CellRow& row, resp::ReplyW
   });
 }
 
-void write_sort_key(const Cell& cell, resp::ReplyWriter& reply) {
-  if (!cell.has_value()) return reply.null();
-  reply.bulk(cell.kind == Cell::Kind::number ? fmt::format("#{:.17g}", cell.number)
-                                             : fmt::format("${}", cell.bytes));
-}
-
 size_t elements_per_row(const Request& request) {
   return (request.kind == RequestKind::search ? 1U : 0U) + (request.plan->shows_score ? 1U : 0U) +
-         (request.plan->sort_key ? 1U : 0U) + (request.plan->shows_content ? 1U : 0U);
+         (request.plan->shows_content ? 1U : 0U);
 }
 
 }  // namespace
@@ -90,10 +82,6 @@ void write_result_row(const Request& request, const CellRow& row, resp::ReplyWri
   if (request.plan->shows_score) {
     if (is_map) reply.simple("score");
     reply.number(row[1].number);
-  }
-  if (request.plan->sort_key) {
-    if (is_map) reply.simple("sortkey");
-    write_sort_key(row[*request.plan->sort_key], reply);
   }
   if (request.plan->shows_content) {
     if (is_map) reply.simple("extra_attributes");

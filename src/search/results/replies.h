@@ -7,7 +7,6 @@
 
 #include "resp/reply_writer.h"
 #include "search/aggregate/cell.h"
-#include "search/index_usage.h"
 #include "search/results/partial.h"
 #include "search/results/request.h"
 
@@ -20,6 +19,6 @@ void write_result_row(const Request& request, const CellRow& row, resp::ReplyWri
 void write_result_trailer(const Request& request, uint64_t total, resp::ReplyWriter& reply);
 
 void write_index_info(const Schema& schema, std::span<const Partial> partials,
-                      const IndexUsage& usage, CursorCounts cursors, resp::ReplyWriter& reply);
+                      resp::ReplyWriter& reply);
 
 }  // namespace quoris::search

@@ -9,10 +9,8 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "base/result.h"
-#include "search/query_settings.h"
 
 namespace quoris::search {
 
@@ -21,6 +19,7 @@ struct Schema;
 
 enum class RequestKind : uint8_t { search, aggregate, tag_values, info };
 
+inline constexpr int64_t kDefaultTimeoutMs = 10'000;
 inline constexpr int64_t kCursorIdleMsMax = 300'000;
 
 struct CursorOptions {
@@ -38,18 +37,10 @@ struct Request {
   // If true, several parts must first sum their Statistics. A single part counts its own.
   bool needs_statistics = false;
   std::optional<CursorOptions> cursor{};
-  int dialect = 0;                      // 0 without a query string
-  bool has_configured_dialect = false;  // the words alone would mean dialect 1
 };
 
 // `words` are the whole command: its name, the index's name, and the rest.
 [[nodiscard]] Result<Request> parse_request(std::span<const std::string_view> words,
-                                            std::shared_ptr<const Schema> schema,
-                                            const QuerySettings& settings = {});
-
-// Returns the words for the request's parts. Their nodes parse them without settings, so that all
-// parts agree while a setting changes.
-[[nodiscard]] std::vector<std::string_view> words_for_parts(
-    const Request& request, std::span<const std::string_view> words);
+                                            std::shared_ptr<const Schema> schema);
 
 }  // namespace quoris::search

@@ -14,11 +14,7 @@ class RequestOptionParser {
  public:
   using WordSpan = std::span<const std::string_view>;
 
-  RequestOptionParser(WordSpan words, const QuerySettings& settings)
-      : rest_(words), page_max_(static_cast<size_t>(settings.search_results_max)) {
-    options_.query.dialect = static_cast<int>(settings.dialect);
-    set_timeout(settings.timeout_ms);
-  }
+  explicit RequestOptionParser(WordSpan words) : rest_(words) {}
 
   Result<RequestOptions> parse(RequestKind kind) {
     constexpr size_t kRequestWordsMax = 2 * kQueryNodesMax;
@@ -43,15 +39,12 @@ class RequestOptionParser {
     QueryOptions& query = options_.query;
     if (take("DIALECT")) {
       const std::string_view dialect = word();
-      query.dialect = dialect.size() == 1 ? dialect[0] - '0' : 0;
-      if (query.dialect < 1 || query.dialect > kDialectMax) fail(request_errors::kDialect, dialect);
-      options_.names_dialect = true;
+      if (dialect != "1" && dialect != "2") fail(request_errors::kDialect, dialect);
+      query.dialect = dialect == "1" ? 1 : 2;
     } else if (take("PARAMS")) {
       params();
     } else if (take("VERBATIM")) {
       query.verbatim = true;
-    } else if (take("NOSTOPWORDS")) {
-      query.keeps_stop_words = true;
     } else if (take("INORDER")) {
       query.in_order = true;
     } else if (take("SLOP")) {
@@ -71,16 +64,13 @@ class RequestOptionParser {
       if (!scorer) fail(scorer.error());
       options_.scorer = scorer ? *scorer : Scorer::none;
     } else if (take("TIMEOUT")) {
-      set_timeout(integer(0));
+      constexpr int64_t kDayMs = 86'400'000;
+      const int64_t timeout_ms = integer(0);
+      options_.timeout_ms = timeout_ms == 0 ? kDayMs : std::min(timeout_ms, kDayMs);
     } else {
-      return take("WITHCOUNT") || take("WITHOUTCOUNT");  // the count is always exact
+      return false;
     }
     return true;
-  }
-
-  void set_timeout(int64_t timeout_ms) {
-    constexpr int64_t kDayMs = 86'400'000;
-    options_.timeout_ms = timeout_ms == 0 ? kDayMs : std::min(timeout_ms, kDayMs);
   }
 
   bool search_option() {
@@ -89,15 +79,12 @@ class RequestOptionParser {
       options_.no_content = true;
     } else if (take("WITHSCORES")) {
       options_.with_scores = true;
-    } else if (take("WITHSORTKEYS")) {
-      options_.with_sort_keys = true;
     } else if (take("RETURN")) {
       paths(options_.returned ? *options_.returned : options_.returned.emplace());
     } else if (take("LIMIT")) {
       const RowWindow page = arrange.window.emplace(limit());
-      if (page.end - page.first > page_max_)
-        fail(request_errors::kLimitTooLarge, std::to_string(page_max_));
-      if (page.first > page_max_) fail(request_errors::kOffsetTooLarge, std::to_string(page_max_));
+      if (page.end - page.first > kResultsMax) fail(request_errors::kLimitTooLarge, "LIMIT");
+      if (page.first > kResultsMax) fail(request_errors::kLimitTooLarge, "OFFSET");
     } else if (take("SORTBY")) {
       if (!arrange.sort_keys.empty()) fail(request_errors::kSecondSort);
       const std::string_view name = property_name(word());
@@ -107,13 +94,6 @@ class RequestOptionParser {
       filter.field = word();
       filter.min = word();
       filter.max = word();
-    } else if (take("GEOFILTER")) {
-      GeoFilter& filter = options_.query.geo_filters.emplace_back();
-      filter.field = word();
-      filter.longitude = real();
-      filter.latitude = real();
-      filter.radius = real();
-      filter.unit = word();
     } else {
       return false;
     }
@@ -242,12 +222,6 @@ class RequestOptionParser {
     return least;
   }
 
-  double real() {
-    const std::optional<double> number = parse_double(word());
-    if (!number) fail(request_errors::kBadArgument, option_);
-    return number.value_or(0);
-  }
-
   size_t count() { return static_cast<size_t>(integer(0)); }
 
   WordSpan list() { return next(count()); }
@@ -266,7 +240,6 @@ class RequestOptionParser {
   }
 
   WordSpan rest_;
-  size_t page_max_;
   std::string_view option_;
   RequestOptions options_;
   std::optional<Error> error_;
@@ -275,9 +248,8 @@ class RequestOptionParser {
 }  // namespace
 
 Result<RequestOptions> parse_request_options(RequestKind kind,
-                                             std::span<const std::string_view> words,
-                                             const QuerySettings& settings) {
-  return RequestOptionParser(words, settings).parse(kind);
+                                             std::span<const std::string_view> words) {
+  return RequestOptionParser(words).parse(kind);
 }
 
 std::optional<bool> parse_descending(std::string_view word) {

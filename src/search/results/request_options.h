@@ -46,8 +46,6 @@ struct RequestOptions {
   QueryOptions query{};
   Scorer scorer = Scorer::bm25;
   bool with_scores = false;
-  bool with_sort_keys = false;
-  bool names_dialect = false;
   bool no_content = false;
   std::optional<std::vector<NamedPath>> returned{};
   std::vector<RequestClause> clauses{};  // FT.SEARCH has exactly one, which arranges
@@ -57,8 +55,7 @@ struct RequestOptions {
 
 // `words` are those after the query.
 [[nodiscard]] Result<RequestOptions> parse_request_options(RequestKind kind,
-                                                           std::span<const std::string_view> words,
-                                                           const QuerySettings& settings);
+                                                           std::span<const std::string_view> words);
 
 // Returns whether the word is DESC, or nothing if it is not ASC either.
 [[nodiscard]] std::optional<bool> parse_descending(std::string_view word);

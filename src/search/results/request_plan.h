@@ -24,7 +24,6 @@ struct CellSource {
     score,
     distance,
     // From the index.
-    index_score,
     number,
     sort_text,
     tags,
@@ -60,18 +59,15 @@ struct RequestPlan {
   // Hits are ranked by this value, then by version, and then by key.
   std::optional<CellSource> rank{};
   bool is_descending = false;
-  bool reverses_ties = false;  // version and key descend too
   RowWindow window{};
 
   std::vector<RowInput> inputs{};
   std::vector<PipelineStep> steps{};
-  size_t width = 0;               // of the widest row
-  size_t rows_max = kResultsMax;  // of a reply without a cursor
+  size_t width = 0;  // of the widest row
 
   // FT.SEARCH has the key in column 0, and WITHSCORES the score in column 1.
   bool shows_score = false;
   bool shows_content = true;
-  std::optional<size_t> sort_key{};  // the column that WITHSORTKEYS shows
   std::vector<ReplyColumn> columns{};
   std::optional<size_t> whole_hash{};  // its fields follow, unless a column has their name
 };

@@ -73,11 +73,6 @@ inline Error invalid_field_type(std::string_view field) {
   return of(fmt::format("Invalid field type for field `{}`", excerpt(field)));
 }
 
-inline Error invalid_path(std::string_view path, std::string_view field, std::string_view index) {
-  return of(fmt::format("Invalid JSONPath '{}' in attribute '{}' in index '{}'", excerpt(path),
-                        excerpt(field), excerpt(index)));
-}
-
 inline Error duplicate_field(std::string_view field) {
   return of(fmt::format("Duplicate field in schema - {}", excerpt(field)));
 }

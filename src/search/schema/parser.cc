@@ -11,7 +11,6 @@
 #include "search/schema/errors.h"
 #include "search/schema/keywords.h"
 #include "search/text/analyzer.h"
-#include "types/json/path/path.h"
 
 namespace quoris::search {
 namespace {
@@ -122,13 +121,8 @@ class DefinitionParser {
   // --- the index --------------------------------------------------------------------------------
 
   void index_option() {
-    refuse({"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "ASYNC",
-            "INDEXALL"});
-    // These only save RediSearch memory or time. They aren't stored, so 0.5.0 reads the definition.
-    for (const std::string_view ignored :
-         {"SKIPINITIALSCAN", "MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS"}) {
-      if (accept(ignored)) return;
-    }
+    refuse({"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "MAXTEXTFIELDS",
+            "TEMPORARY", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS", "ASYNC", "INDEXALL"});
     if (accept("ON")) {
       if (!accept_one_of(kKeyTypeWords, schema_.key_type)) {
         fail(schema_errors::invalid_key_type(take("ON")));
@@ -151,10 +145,7 @@ class DefinitionParser {
       for (std::string& word : words) word = fold_case(word);
       std::ranges::sort(words);
       words.erase(std::unique(words.begin(), words.end()), words.end());
-      schema_.stop_terms.resize(words.size());
-      std::ranges::transform(words, schema_.stop_terms.begin(), fold_word);
-      std::ranges::sort(schema_.stop_terms);
-    } else {
+    } else if (!accept("SKIPINITIALSCAN")) {
       fail(schema_errors::unknown_argument(take("the index")));
     }
   }
@@ -293,18 +284,6 @@ Result<Schema> parse_create(std::span<const std::string_view> words) {
 Result<Schema> parse_alter(Schema schema, std::span<const std::string_view> words,
                            bool skips_existing) {
   return DefinitionParser(std::move(schema), words).alter(skips_existing);
-}
-
-Status check_new_fields(const Schema& schema, size_t first_field) {
-  if (schema.key_type != KeyType::json) return ok();
-  for (const Field& field : std::span(schema.fields).subspan(first_field)) {
-    Breath breath;
-    types::json::Budget budget(breath);
-    if (!types::json::parse_path(field.identifier, budget)) {
-      return schema_errors::invalid_path(field.identifier, field.name, schema.name);
-    }
-  }
-  return ok();
 }
 
 }  // namespace quoris::search

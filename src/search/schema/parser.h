@@ -16,7 +16,4 @@ namespace quoris::search {
 [[nodiscard]] Result<Schema> parse_alter(Schema schema, std::span<const std::string_view> words,
                                          bool skips_existing = false);
 
-// Makes the checks that a stored definition may fail, because an earlier release lacked them.
-[[nodiscard]] Status check_new_fields(const Schema& schema, size_t first_field);
-
 }  // namespace quoris::search

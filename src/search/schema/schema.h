@@ -98,8 +98,7 @@ struct Schema {
   Language language = Language::english;
   // Sorted, with ASCII letters in lower case. Nothing stands for the default list.
   std::optional<std::vector<std::string>> stop_words{};
-  std::vector<std::string> stop_terms{};  // the same after fold_word(), sorted; not stored
-  std::vector<Field> fields{};            // FT.ALTER only appends
+  std::vector<Field> fields{};  // FT.ALTER only appends
 
   // Returns the position of the field with this name.
   [[nodiscard]] std::optional<size_t> find_field(std::string_view field_name) const;

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,43 +21,23 @@ inline constexpr size_t kStemmedWordBytesMin = 4;
 [[nodiscard]] std::string fold_case(std::string_view text);
 [[nodiscard]] std::string upper_case(std::string_view text);
 
-// Returns the term for a word of a TEXT field: in lower case, with composed accents (NFC), and with
-// one form of sigma.
-[[nodiscard]] std::string fold_word(std::string_view word);
-// In a Turkish index, I is the capital of a dotless i, except in foreign words. So a word with that
-// letter has this second term.
-[[nodiscard]] std::optional<std::string> dotless_term(const Schema& schema, std::string_view word);
-
-// Removes and returns the next run of bytes between blanks and punctuation outside ASCII. It is
-// empty only at the end.
-[[nodiscard]] std::string_view take_word_piece(std::string_view& text);
-
-// Returns false for ASCII blanks, control characters, and punctuation other than '_'.
+// Returns false for blanks, control characters, and ASCII punctuation other than '_'.
 [[nodiscard]] constexpr bool is_word_byte(char c) {
   return static_cast<unsigned char>(c) >= 0x80 || (c >= 'a' && c <= 'z') ||
          (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
 }
 
-// Splits a text into words. A backslash makes the next ASCII character part of the word.
+// Splits a text into words. A backslash makes the next byte part of the word.
 class Tokenizer {
  public:
   // The caller keeps the text alive.
   explicit Tokenizer(std::string_view text) : rest_(text) {}
 
-  Tokenizer(const Tokenizer&) = delete;
-  Tokenizer& operator=(const Tokenizer&) = delete;
-
   // Sets the next word, folded and without escapes. Stop words are included.
   [[nodiscard]] bool next(std::string& word);
 
-  // Returns that word before it was folded.
-  [[nodiscard]] std::string_view spelling() const { return spelling_; }
-
  private:
   std::string_view rest_;
-  std::string unescaped_;    // the bytes between two ASCII separators
-  std::string_view pieces_;  // its unread part
-  std::string_view spelling_;
 };
 
 // REQUIRES: the word is folded.

@@ -105,7 +105,7 @@ class TransactionQuery {
 Result<std::vector<Partial>> transaction_parts(command::DataContext& context,
                                                std::span<const std::string_view> words,
                                                const Request& request) {
-  TransactionQuery query(context, words_for_parts(request, words), request);
+  TransactionQuery query(context, words, request);
   if (request.needs_statistics) {
     Result<std::vector<Partial>> counted = query.partials(NodeQuery::Wanted::statistics);
     if (!counted) return counted;

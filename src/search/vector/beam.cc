@@ -1,7 +1,6 @@
 #include "search/vector/beam.h"
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 
 namespace quoris::search {
@@ -22,8 +21,6 @@ void BeamSearch::clear() {
   visited_.clear();
   frontier_.clear();
   results_.clear();
-  twins_.clear();
-  takes_twins_ = false;
   nearest_.distance = std::numeric_limits<double>::infinity();
 }
 
@@ -31,19 +28,8 @@ bool BeamSearch::search(const VectorGraph& graph, const Goal& goal, Work& work) 
   visited_bits_.resize(std::max<size_t>(visited_bits_.size(), graph.records().id_end() / 64 + 1));
   if (visited_.empty()) {
     visit(graph, graph.is_attached(nearest_.id) ? nearest_.id : graph.entry());
-    measure_from(0, {}, graph, goal, work);
+    measure_from(0, graph, goal, work);
   }
-  if (!expand(graph, goal, work)) return false;
-  if (!goal.wants_twins && !results_.empty()) return true;
-  takes_twins_ = true;
-  for (const NearVector twin : twins_) {
-    if (graph.is_attached(twin.id) && !is_too_far(twin, goal)) offer(twin, goal);
-  }
-  twins_.clear();
-  return expand(graph, goal, work);
-}
-
-bool BeamSearch::expand(const VectorGraph& graph, const Goal& goal, Work& work) {
   while (!frontier_.empty()) {
     const NearVector node = frontier_.front();
     if (results_.size() >= goal.width && node.distance > results_.front().distance &&
@@ -61,7 +47,7 @@ bool BeamSearch::expand(const VectorGraph& graph, const Goal& goal, Work& work) 
       visit(graph, next == kNoVector ? graph.next(next) : next);
     }
     work.spend(graph.links_max(0));
-    measure_from(first, node, graph, goal, work);
+    measure_from(first, graph, goal, work);
   }
   return true;
 }
@@ -77,43 +63,25 @@ void BeamSearch::visit(const VectorGraph& graph, VectorId id) {
   __builtin_prefetch(vector + graph.space().stored_bytes());
 }
 
-inline bool BeamSearch::is_too_far(NearVector node, const Goal& goal) const {
-  return results_.size() >= goal.width && node.distance >= results_.front().distance &&
-         !goal.covers(node);
-}
-
-void BeamSearch::measure_from(size_t first, NearVector parent, const VectorGraph& graph,
-                              const Goal& goal, Work& work) {
-  // Twins are about equally far away, which spares most nodes the exact test.
-  constexpr double kTwinTolerance = 0.01;
-  const auto is_twin = [&](NearVector node, NearVector other) {
-    return std::abs(node.distance - other.distance) < kTwinTolerance * std::abs(other.distance) &&
-           graph.are_twins(node.id, other.id, goal.vector, work);
-  };
-  NearVector sibling;
+void BeamSearch::measure_from(size_t first, const VectorGraph& graph, const Goal& goal,
+                              Work& work) {
   for (size_t i = first; i < visited_.size(); ++i) {
     const VectorId ahead = i + 1 < visited_.size() ? visited_[i + 1] : kNoVector;
     const NearVector node = graph.measure(goal.vector, visited_[i], work, ahead);
-    if (is_too_far(node, goal)) continue;
-    if (!takes_twins_ && (is_twin(node, parent) || is_twin(node, sibling))) {
-      twins_.push_back(node);
-    } else {
-      offer(node, goal);
-      sibling = node;
+    if (results_.size() >= goal.width && node.distance >= results_.front().distance &&
+        !goal.covers(node)) {
+      continue;
     }
-  }
-}
-
-void BeamSearch::offer(NearVector node, const Goal& goal) {
-  nearest_ = std::min(nearest_, node);
-  frontier_.push_back(node);
-  std::push_heap(frontier_.begin(), frontier_.end(), std::greater());
-  if (goal.counts && !goal.counts(node.id)) return;
-  results_.push_back(node);
-  std::push_heap(results_.begin(), results_.end());
-  if (results_.size() > goal.width && !goal.covers(results_.front())) {
-    std::pop_heap(results_.begin(), results_.end());
-    results_.pop_back();
+    nearest_ = std::min(nearest_, node);
+    frontier_.push_back(node);
+    std::push_heap(frontier_.begin(), frontier_.end(), std::greater());
+    if (goal.counts && !goal.counts(node.id)) continue;
+    results_.push_back(node);
+    std::push_heap(results_.begin(), results_.end());
+    if (results_.size() > goal.width && !goal.covers(results_.front())) {
+      std::pop_heap(results_.begin(), results_.end());
+      results_.pop_back();
+    }
   }
 }
 
@@ -124,7 +92,7 @@ std::vector<NearVector> BeamSearch::results() const {
 }
 
 size_t BeamSearch::memory() const {
-  return (frontier_.capacity() + results_.capacity() + twins_.capacity()) * sizeof(NearVector) +
+  return (frontier_.capacity() + results_.capacity()) * sizeof(NearVector) +
          visited_.capacity() * sizeof(VectorId) + visited_bits_.capacity() * sizeof(uint64_t);
 }
 

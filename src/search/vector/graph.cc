@@ -1,7 +1,6 @@
 #include "search/vector/graph.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -60,13 +59,6 @@ void VectorGraph::erase(VectorId id) {
     }
   }
   records_.remove(id);
-}
-
-bool VectorGraph::are_twins(VectorId a, VectorId b, const char* from, Work& work) const {
-  constexpr double kTwinGapRatio = 1000;
-  work.spend(space_.steps());
-  const double far = space_.gap(data(a), from);
-  return std::isfinite(far) && kTwinGapRatio * space_.gap(data(a), data(b)) < far;
 }
 
 void VectorGraph::attach(VectorId id) {

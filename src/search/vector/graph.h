@@ -79,9 +79,6 @@ class VectorGraph {
     return {.distance = space_.distance(from, data(to), prefetched), .id = to};
   }
 
-  // Returns true if two nodes are near-duplicates when seen from the vector `from`.
-  [[nodiscard]] bool are_twins(VectorId a, VectorId b, const char* from, Work& work) const;
-
   // --- stages -----------------------------------------------------------------------------------
   // Makes an unlinked node a linked one, without links so far. It must also enter the ring.
   void attach(VectorId id);

@@ -16,40 +16,6 @@ bool is_zero_vector(const VectorGraph& graph, VectorId id) {
   return bytes[0] == 0 && std::memcmp(bytes, bytes + 1, graph.space().stored_bytes() - 1) == 0;
 }
 
-// The twins of a node get only a part of its links, and displace no others. Otherwise no link would
-// lead out of a group of near-duplicates. REQUIRES: the candidates are sorted.
-std::vector<VectorId> choose_all_links(const VectorGraph& graph, VectorId id,
-                                       std::span<const NearVector> candidates, size_t limit,
-                                       Work& work) {
-  size_t twins = 0;
-  while (twins < candidates.size() &&
-         graph.are_twins(id, candidates[twins].id, graph.data(candidates.back().id), work)) {
-    ++twins;
-  }
-  std::vector<VectorId> others;
-  choose_links(graph, candidates.subspan(twins), limit - std::min(twins, limit / 2), others, work);
-  if (twins == 0) return others;
-  std::vector<VectorId> links;
-  choose_links(graph, candidates.first(twins), limit - others.size(), links, work);
-  links.insert(links.end(), others.begin(), others.end());
-  return links;
-}
-
-// If a search has found only twins of the node, this adds the nearest one's links to other nodes.
-void add_exits(const VectorGraph& graph, VectorId id, size_t level, std::vector<NearVector>& found,
-               Work& work) {
-  if (found.empty()) return;
-  const VectorId farthest = found.back().id;
-  const size_t count = found.size();
-  for (const VectorId link : graph.links(found.front().id, level)) {
-    if (graph.stage(link) == VectorStage::linked &&
-        graph.are_twins(id, farthest, graph.data(link), work)) {
-      found.push_back(graph.measure(graph.data(id), link, work));
-    }
-  }
-  if (found.size() > count) std::sort(found.begin(), found.end());
-}
-
 }  // namespace
 
 void add_graph_link(VectorGraph& graph, VectorId from, VectorId to, size_t level, Work& work) {
@@ -65,7 +31,8 @@ void add_graph_link(VectorGraph& graph, VectorId from, VectorId to, size_t level
     candidates.reserve(links.size());
     for (const VectorId id : links) candidates.push_back(graph.measure(graph.data(from), id, work));
     std::sort(candidates.begin(), candidates.end());
-    links = choose_all_links(graph, from, candidates, graph.links_max(level), work);
+    links.clear();
+    choose_links(graph, candidates, graph.links_max(level), links, work);
   }
   graph.set_links(from, level, links);
 }
@@ -98,7 +65,6 @@ void GraphLinker::run(VectorGraph& graph, Work& work) {
   if (is_searching_) return;
   for (; !chosen_.empty(); chosen_.pop_back()) {
     if (work.is_spent()) return;
-    if (!chosen_.back().is_mutual) continue;
     add_graph_link(graph, chosen_.back().neighbor, id_, chosen_.back().level, work);
   }
   id_ = kNoVector;
@@ -118,14 +84,9 @@ void GraphLinker::search_level(VectorGraph& graph, Work& work) {
            (beam_.level() == 0 || graph.top_level(id) >= beam_.level());
   };
   if (!beam_.search(graph, goal, work)) return;
-  std::vector<NearVector> found = beam_.results();
-  add_exits(graph, id_, level, found, work);
-  const std::vector<VectorId> neighbors = choose_all_links(graph, id_, found, degree, work);
-  for (const VectorId neighbor : neighbors) {
-    // Other nodes reach a near-duplicate through its older twin.
-    const bool has_twin = graph.are_twins(id_, neighbors.front(), graph.data(neighbor), work);
-    chosen_.push_back({.neighbor = neighbor, .level = level, .is_mutual = !has_twin});
-  }
+  std::vector<VectorId> neighbors;
+  choose_links(graph, beam_.results(), degree, neighbors, work);
+  for (const VectorId neighbor : neighbors) chosen_.push_back({neighbor, level});
   if (level > 0) return beam_.descend();
   is_searching_ = false;
   if (!graph.is_attached(id_)) {

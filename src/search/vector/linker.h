@@ -43,7 +43,6 @@ class GraphLinker {
   struct Link {
     VectorId neighbor = kNoVector;
     size_t level = 0;
-    bool is_mutual = true;
   };
 
   void search_level(VectorGraph& graph, Work& work);

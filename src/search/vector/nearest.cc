@@ -120,7 +120,6 @@ class NearestSearch::Attempt {
       return;
     }
     goal.width = width_;
-    goal.wants_twins = true;
     goal.counts = [&](VectorId id) { return has_candidate(slice, id); };
     if (const auto radius = slice.query.radius) {
       const double epsilon = slice.query.epsilon.value_or(slice.state.options.epsilon);

@@ -134,8 +134,7 @@ VectorSpace::VectorSpace(const VectorOptions& options, Instructions instructions
     : type_(options.type),
       is_normalized_(options.metric == VectorMetric::cosine),
       stored_bytes_((size_t{options.dimensions} + 7) / 8 * 8 * element_bytes(type_)),
-      kernel_(kernel_of_type(type_, options.metric == VectorMetric::l2, instructions)),
-      euclidean_kernel_(kernel_of_type(type_, true, instructions)) {}
+      kernel_(kernel_of_type(type_, options.metric == VectorMetric::l2, instructions)) {}
 
 std::string VectorSpace::prepare(std::string_view blob) const {
   std::string stored;

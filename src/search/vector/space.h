@@ -34,17 +34,11 @@ class VectorSpace {
     return kernel_(a, b, next != nullptr ? next : b, stored_bytes_);
   }
 
-  // Returns the squared Euclidean distance, which is precise also between nearly equal vectors.
-  [[nodiscard]] double gap(const char* a, const char* b) const {
-    return euclidean_kernel_(a, b, b, stored_bytes_);
-  }
-
  private:
   VectorType type_;
   bool is_normalized_;
   size_t stored_bytes_;
   double (*kernel_)(const char*, const char*, const char*, size_t);
-  decltype(kernel_) euclidean_kernel_;
 };
 
 }  // namespace quoris::search

@@ -182,10 +182,6 @@ size_t VectorIndex::dead_memory() const {
   return dead * (records.record_bytes() + 2 * sizeof(PairSet::Pair));
 }
 
-size_t VectorIndex::record_bytes() const {
-  return state_->graph.records().size() * state_->graph.records().record_bytes();
-}
-
 bool VectorIndex::release(Work& work) { return state_->graph.release(work); }
 
 }  // namespace quoris::search

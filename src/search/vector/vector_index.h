@@ -67,8 +67,6 @@ class VectorIndex {
   // All allocated bytes, and the part of them that removed vectors still take. Both are O(1).
   [[nodiscard]] size_t memory() const;
   [[nodiscard]] size_t dead_memory() const;
-  // The bytes of the distinct vectors and their links, without tables and unused space.
-  [[nodiscard]] size_t record_bytes() const;
   // Frees a dropped index in slices, and returns true when done. Only memory() still works.
   bool release(Work& work);
 

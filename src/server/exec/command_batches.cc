@@ -11,9 +11,7 @@
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
-#include "server/exec/search/search_calls.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 #include "store/large_value.h"
 
@@ -125,7 +123,6 @@ void CommandBatches::execute() {
   Dispatcher& dispatcher = exec_.dispatcher();
   Replies& replies = connections_.replies();
   dispatcher.begin_batch();
-  const bool has_indexes = storage_.indexing().is_used();
   for (const Planned& planned : batch_) {
     Session& session = *planned.session;
     if (session.closing() || session.is_waiting() || session.progress.ran_ns >= share_ns_)
@@ -134,12 +131,6 @@ void CommandBatches::execute() {
       continue;
     }
     session.last_active_ms = runtime_.now_ms();
-    if (has_indexes && exec_.search().waits().must_wait(planned)) [[unlikely]] {
-      session.progress.ran_ns = share_ns_;
-      session.progress.planned = session.progress.executed;
-      dispatcher.begin_batch();  // the next command is not timed with a slice of a build
-      continue;
-    }
     const uint64_t began_ns = dispatcher.clock_ns();
     if (running_ != &session) replies.close_growing_slot();
     running_ = &session;

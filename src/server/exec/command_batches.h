@@ -38,9 +38,9 @@ class CommandBatches {
   // Looks the commands up, and prefetches their keys. REQUIRES: at most kBatch commands.
   void plan(std::span<Planned> batch);
 
-  // Returns 0 unless a client's command runs.
-  [[nodiscard]] SessionId running_session() const {
-    return running_ != nullptr ? running_->id() : SessionId{0};
+  // Counts work that the running command has left for later against its session's share.
+  void charge(uint64_t ns) {
+    if (running_ != nullptr) running_->progress.ran_ns += ns;
   }
 
   // Answers other clients while a script holds the loop, except those whose earlier replies can't

@@ -39,7 +39,7 @@ store::Mutation link_marker_mutation(Runtime& runtime, Storage& storage, DbIndex
 
 void write_link_marker(Runtime& runtime, Storage& storage, DbIndex partition,
                        const LinkMarker& marker) {
-  const std::string value = store::encode_marked(marker);
+  const std::string value = encode_fields(marker);
   const store::Mutation mutation = link_marker_mutation(runtime, storage, partition, value);
   const bool is_applied = store::apply(storage.store(), mutation);
   QUORIS_ASSERT(is_applied);
@@ -49,7 +49,7 @@ void write_link_marker(Runtime& runtime, Storage& storage, DbIndex partition,
 // Moves `marker` forward to `next`. Returns false if it is there already.
 bool advance_link_marker(LinkMarker& marker, const LinkMarker& next) {
   if (next.position.copy < marker.position.copy) return false;
-  if (next.position.copy > marker.position.copy) marker = LinkMarker();
+  if (next.position.copy > marker.position.copy) marker.checkpoint.reset();
   const bool has_position = next.position > marker.position;
   const bool has_checkpoint =
       next.checkpoint && next.checkpoint != marker.checkpoint &&
@@ -57,14 +57,6 @@ bool advance_link_marker(LinkMarker& marker, const LinkMarker& next) {
   if (has_position) marker.position = next.position;
   if (has_checkpoint) marker.checkpoint = next.checkpoint;
   return has_position || has_checkpoint;
-}
-
-// The holder may die before it has stored a failure, and the next one would skip the request.
-void mark_link_failure(Runtime& runtime, LinkOutcome outcome, LinkMarker& marker) {
-  if (outcome != LinkOutcome::failed ||
-      QUORIS_PLANTED("roles: only the holder learns of a failed command"))
-    return;
-  marker.has_failure = runtime.cluster()->supports(topology::Feature::safe_healing);
 }
 
 LinkAnswer::Verdict link_verdict(uint64_t generation, const LinkMarker& marker,
@@ -94,8 +86,9 @@ std::vector<LinkState> states_of_chains(const member::LinkStates& states,
   found.reserve(stamp.chains.size());
   for (const LinkTransactionStamp::Chain& chain : stamp.chains) {
     const auto state = states.find(chain.partition);
-    found.push_back(state == states.end() ? LinkState()
-                                          : store::decode_marked<LinkState>(state->second));
+    found.push_back(state == states.end()
+                        ? LinkState()
+                        : decode_fields<LinkState>(state->second).value_or(LinkState()));
   }
   return found;
 }
@@ -148,12 +141,9 @@ LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partit
   LinkAnswer answer{.marker = read_link_marker(storage, partition)};
   answer.verdict = link_verdict(runtime.upstream().generation(), answer.marker, stamp);
   storage.outbox().begin();
-  const LinkOutcome outcome =
-      answer.verdict == LinkAnswer::Verdict::ran ? run(answer.reply) : LinkOutcome::refused;
-  const bool has_run = outcome != LinkOutcome::refused;
+  const bool has_run = answer.verdict == LinkAnswer::Verdict::ran && run(answer.reply);
   const bool is_applied = has_run || answer.verdict == LinkAnswer::Verdict::duplicate;
   if (is_applied && advance_link_marker(answer.marker, stamp.marker)) {
-    mark_link_failure(runtime, outcome, answer.marker);
     write_link_marker(runtime, storage, partition, answer.marker);
   }
   storage.outbox().end();
@@ -163,7 +153,7 @@ LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partit
 std::string link_state_of(Runtime& runtime, Storage& storage, DbIndex partition) {
   const uint64_t generation = runtime.upstream().generation();
   if (generation == 0) return {};
-  return store::encode_marked(
+  return encode_fields(
       LinkState{.generation = generation, .marker = read_link_marker(storage, partition)});
 }
 
@@ -175,18 +165,15 @@ LinkTransactionAnswer admit_link_transaction(Runtime& runtime, Storage& storage,
   LinkTransactionAnswer answer{
       .verdict = link_transaction_verdict(runtime.upstream().generation(), found, stamp)};
   if (answer.verdict == LinkAnswer::Verdict::fenced) return answer;
-  const LinkOutcome outcome =
-      answer.verdict == LinkAnswer::Verdict::ran ? run(answer.reply) : LinkOutcome::refused;
-  const bool has_run = outcome != LinkOutcome::refused;
+  const bool has_run = answer.verdict == LinkAnswer::Verdict::ran && run(answer.reply);
   answer.positions.reserve(found.size());
   for (size_t i = 0; i < found.size(); ++i) {
     LinkMarker& marker = found[i].marker;
     if (has_run && advance_link_marker(marker, {.position = stamp.position})) {
       const PartitionIndex partition = stamp.chains[i].partition;
-      mark_link_failure(runtime, outcome, marker);
-      states[partition] = store::encode_marked(found[i]);
+      states[partition] = encode_fields(found[i]);
       // The primary applies the marker when the batch commits.
-      const std::string value = store::encode_marked(marker);
+      const std::string value = encode_fields(marker);
       storage.outbox().emit(link_marker_mutation(runtime, storage, DbIndex{raw(partition)}, value));
     }
     answer.positions.push_back(marker.position);
@@ -245,11 +232,6 @@ std::string_view cause_of_error(std::string_view error) {
 
 bool is_passing_refusal(std::string_view reply) {
   return reply.starts_with('-') && is_worth_another_try(cause_of_error(reply.substr(1)));
-}
-
-LinkOutcome link_outcome_of(std::string_view reply) {
-  if (!reply.starts_with('-')) return LinkOutcome::applied;
-  return is_passing_refusal(reply) ? LinkOutcome::refused : LinkOutcome::failed;
 }
 
 }  // namespace quoris::server

@@ -20,17 +20,8 @@ namespace quoris::server {
 
 class Storage;
 
-enum class LinkOutcome : uint8_t {
-  applied,
-  failed,   // at least one of its commands is left out for good
-  refused,  // for a passing reason
-};
-
-// Runs the request and writes its reply.
-using LinkRequest = std::function<LinkOutcome(std::string& reply)>;
-
-// Classifies one command's reply, in RESP.
-[[nodiscard]] LinkOutcome link_outcome_of(std::string_view reply);
+// Runs the request and writes its reply. Returns false if it was refused for a passing reason.
+using LinkRequest = std::function<bool(std::string& reply)>;
 
 // REQUIRES: this node leads the partition, and no batch of the outbox is open.
 [[nodiscard]] LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partition,

@@ -81,8 +81,8 @@ Node::Node(const Parts& parts)
   modules_.recorder = recorder_.get();
   storage_.outbox().open_text().set_size_check(
       [this](size_t bytes) { return has_room_for_text(runtime_, storage_, bytes); });
-  storage_.indexing().set_session_source(
-      [this] { return exec_.command_batches().running_session(); });
+  storage_.indexing().set_cost_listener(
+      [this](uint64_t ns) { exec_.command_batches().charge(ns); });
   modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
@@ -105,7 +105,7 @@ Node::Node(const Parts& parts)
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
-  storage_.indexing().set_session_source({});
+  storage_.indexing().set_cost_listener({});
   final_sync_.reset();
   jobs_.reset();
   followers_.reset();
@@ -314,8 +314,11 @@ void Node::tick() {
   if (runtime_.cluster() != nullptr) {
     exec_.scripts().answer_blocked_nodes();
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
+    const member::NodeLoad load = own_load(runtime_, storage_);
+    runtime_.cluster()->set_evicts(load.default_limit == 0 &&
+                                   evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));
-    room_reporter_.tick(modules_);
+    runtime_.cluster()->set_load(load);
     if (const persistence::AppendLog* const log = storage_.durability().log()) {
       const persistence::LogFigures figures = log->figures();
       runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
@@ -336,7 +339,6 @@ void Node::tick() {
     function_journal_->update();
     storage_.journal().on_second();
     storage_.indexing().on_second(now_ns);
-    exec_.search().waits().on_second();
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
     exec_.absent_watches().age();
@@ -356,7 +358,6 @@ void Node::tick() {
   followers_->tick();
   if (final_sync_) final_sync_->tick();
   condition_reporter_.tick(modules_, now_ns);
-  cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));

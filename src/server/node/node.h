@@ -17,11 +17,9 @@
 #include <vector>
 
 #include "base/time_share.h"
-#include "server/admin/cluster/cache_losses.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/condition_reporter.h"
-#include "server/admin/verdict/room_reporter.h"
 
 namespace quoris::server {
 
@@ -141,8 +139,6 @@ class Node final : public TurnHandler,
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
   ConditionReporter condition_reporter_;
-  RoomReporter room_reporter_;
-  CacheLosses cache_losses_;
   std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;

@@ -16,8 +16,6 @@
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/link_gate.h"
-#include "server/exec/search/search_calls.h"
-#include "server/exec/search/search_commands.h"
 #include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
 #include "server/routing/inline_scripts.h"
@@ -28,7 +26,6 @@
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/turns/request_turn.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
@@ -115,25 +112,6 @@ std::string encode_transaction_answer(ByteChain&& bytes, const std::vector<size_
   append_fields(out, !ends.empty());
   append_fields(out, replies);
   return answer;
-}
-
-// Returns the commands of a forwarded EXEC that use indexes.
-Transaction search_commands_in(const command::CommandTable& table, RemoteRequestReader request) {
-  Transaction found;
-  std::vector<std::string_view> words;
-  for (request.skip_watched(); request.is_good() && !request.at_end();) {
-    request.words(words);
-    if (words.empty()) {
-      static_cast<void>(request.database_number());
-      request.skip_watched();
-      continue;
-    }
-    const command::Command* const command = table.find_original(words[0]);
-    if (command != nullptr && uses_indexes(*command) && command->arity_fits(words.size())) {
-      found.add_borrowed(*command, words, command->flags);
-    }
-  }
-  return found;
 }
 
 bool is_stamped(RemoteRequestKind kind) {
@@ -238,28 +216,12 @@ bool Executor::awaits_memory(size_t bytes) {
   return exec_.request_memory().awaits_log(kUsualCopiesMax * bytes);
 }
 
-bool Executor::awaits_indexing(std::string_view content, bool is_read) {
-  Indexing& indexing = storage_.indexing();
-  if (!indexing.is_used()) [[likely]]
-    return false;
-  RemoteRequestReader request(content);
-  // A split waits only briefly for the open requests, and admits no new ones.
-  const bool is_draining = runtime_.split_gate() == SplitGate::holding;
-  if (!is_read && !is_draining && indexing.is_throttled(request.address())) return true;
-  if (request.kind() != RemoteRequestKind::transaction || !indexing.engine().is_building() ||
-      runtime_.partitions() > 1)
-    return false;
-  return exec_.search().waits().awaited_build(
-             request.address(), search_commands_in(runtime_.commands(), request)) != nullptr;
-}
-
 void Executor::execute_admitted(PartitionIndex partition, std::string_view content,
                                 std::string& reply) {
   breathe();
   const store::Outbox::Loan loan(storage_.outbox(), content);
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
-  const Indexing::RemoteWriter writer(storage_.indexing(), request.address());
   const member::Replication& replication = *runtime_.replication();
   const bool reports_position = request.asks_for_position() && exec_.sequenced() == nullptr;
   const uint64_t before = reports_position ? replication.position(partition).count : 0;
@@ -390,13 +352,9 @@ void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partit
   if (is_stamped(inner.kind())) return;
   const auto run_inner = [&](std::string& inner_reply) {
     run(inner, partition, inner_reply, true);
-    if (inner.kind() != RemoteRequestKind::transaction) return link_outcome_of(inner_reply);
+    if (inner.kind() != RemoteRequestKind::transaction) return !is_passing_refusal(inner_reply);
     const auto answer = decode_fields<TransactionAnswer>(inner_reply);
-    if (!answer) return LinkOutcome::refused;
-    if (!answer->ran) return link_outcome_of(answer->replies.front());
-    const auto failures =
-        std::ranges::count(answer->replies, LinkOutcome::failed, &link_outcome_of);
-    return failures > 0 ? LinkOutcome::failed : LinkOutcome::applied;
+    return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
   };
   SequencedRun* const sequenced = exec_.sequenced();
   if ((sequenced != nullptr) != (request.kind() == RemoteRequestKind::link_transaction)) return;
@@ -409,7 +367,7 @@ void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partit
   }
   const auto stamp = decode_fields<LinkStamp>(stamp_bytes);
   if (!stamp || stamp->generation == 0) return;
-  reply = store::encode_marked(
+  reply = encode_fields(
       admit_link_request(runtime_, storage_, DbIndex{raw(partition)}, *stamp, run_inner));
 }
 

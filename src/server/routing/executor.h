@@ -82,7 +82,6 @@ class Executor final : public member::Executor {
   }
 
   [[nodiscard]] bool awaits_memory(size_t bytes) override;
-  [[nodiscard]] bool awaits_indexing(std::string_view content, bool is_read) override;
   void serve_blocked_clients() override;
   [[nodiscard]] bool has_room_for_messages() const override;
   void publish_committed() override;

@@ -8,7 +8,6 @@
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/routing/shared_data.h"
-#include "server/storage/room_meter.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -105,9 +104,6 @@ void SplitProgress::prepare(const TimeShare& share) {
   is_preparation_scheduled_ = false;
   store::Store& store = storage_.store();
   if (state_.phase == SplitPhase::none || !store.can_split()) return;
-  if (!is_prepared_ && split_shortage(storage_) > 0) {
-    return schedule_preparation(member::timing().tick_us);
-  }
   do {
     is_prepared_ = store.prepare_split(kPreparedKeysPerStep);
   } while (!is_prepared_ && share.is_left());

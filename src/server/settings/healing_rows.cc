@@ -1,6 +1,5 @@
 // Settings for members that are dead or degraded.
 #include "cluster/topology/degraded.h"
-#include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
 #include "server/settings/setting_row.h"
 
@@ -9,16 +8,13 @@ namespace {
 
 using V = SettingValues;
 
-constexpr std::string_view kOnDataLossNames[] = {"auto", "wait", topology::kContinueOnDataLoss};
-
 constexpr SettingRow kHealingSettingRows[] = {
     {.name = "heal-after",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind =
          Integer{.field = &V::heal_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
-     .help = "Seconds that a member may be down or unfit before its replicas move to other nodes. "
-             "0: only "
+     .help = "Seconds that a member may be down before its replicas move to other nodes. 0: only "
              "when a new node joins. A cluster created before 0.5.0 starts with 0."},
     {.name = "forget-after",
      .group = SettingGroup::cluster,
@@ -28,14 +24,6 @@ constexpr SettingRow kHealingSettingRows[] = {
      .help = "Seconds that a dead member stays listed after its replicas have moved. Writes at ANY "
              "or ONE that only it holds are then lost. 0: it stays. A cluster created before 0.5.0 "
              "starts with 0."},
-    {.name = "on-data-loss",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis | in_map,
-     .kind = choice<&V::on_data_loss>(kOnDataLossNames),
-     .help = "What happens to keys whose replicas have mostly come back with empty disks. `wait`: "
-             "they are unavailable until CLUSTER REMOVE FORCE. `continue`: they are served from "
-             "what is left. `auto`: continue with an allkeys eviction policy or with appendonly "
-             "no, and wait otherwise. A cluster created before 0.6.0 starts with `continue`."},
     {.name = "degraded-latency",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

@@ -144,7 +144,6 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> bloom_setting_rows();
 [[nodiscard]] std::span<const SettingRow> command_log_rows();
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();
-[[nodiscard]] std::span<const SettingRow> search_setting_rows();
 [[nodiscard]] std::span<const SettingRow> healing_rows();
 [[nodiscard]] std::span<const SettingRow> retention_rows();
 [[nodiscard]] std::span<const SettingRow> secret_rows();

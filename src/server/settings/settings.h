@@ -50,8 +50,6 @@ enum class AtomicCommands : uint8_t { no, writes, yes };
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };
 
-enum class OnDataLoss : uint8_t { automatic, wait, proceed };
-
 enum class AppendFsync : uint8_t { everysec, always, no };
 
 // acl-pubsub-default: what a user may do with channels before a rule says so.
@@ -184,10 +182,6 @@ struct SettingValues {
   int64_t bf_initial_size = 100;
   double bf_error_rate = 0.01;
   int64_t bf_expansion_factor = 2;
-  int64_t search_default_dialect = 1;
-  int64_t search_timeout_ms = 10'000;
-  int64_t search_max_search_results = 1'000'000;
-  int64_t search_max_aggregate_results = 1'000'000;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   int64_t script_time_limit_ms = 0;         // 0: none
@@ -255,7 +249,6 @@ struct SettingValues {
   bool spread_replicas = true;
   int64_t heal_after_s = 300;
   int64_t forget_after_s = 3'600;
-  OnDataLoss on_data_loss = OnDataLoss::automatic;
   bool auto_split = true;
   std::string primary_rack;
   int64_t weight = 0;

@@ -255,8 +255,7 @@ constexpr SettingRow kRows[] = {
                     .allowed = "pairs of seconds and changes, or `\"\"`"},
      .help = "Writes a snapshot after the given seconds if at least the given number of changes "
              "were made. Any one pair triggers it; `\"\"` means never. If any pair is set, "
-             "SHUTDOWN writes a snapshot too. With `appendonly yes` and `save` not set, only the "
-             "hourly pair applies until the log reaches a quarter of the last snapshot's size."},
+             "SHUTDOWN writes a snapshot too."},
     {.name = "stop-writes-on-bgsave-error",
      .group = SettingGroup::data,
      .flags = protects,
@@ -783,7 +782,6 @@ std::span<const SettingRow> setting_rows() {
     insert_before("lfu-log-factor", retention_rows());
     insert_before("zset-max-listpack-entries", set_encoding_rows());
     insert_before("stream-idmp-duration", bloom_setting_rows());
-    insert_before("enable-debug-command", search_setting_rows());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     insert_before("repl-backlog-size", sequencer_rows());

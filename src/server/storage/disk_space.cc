@@ -103,6 +103,7 @@ void DiskSpace::measure_soon() {
   }));
 }
 
+// Returns the space that this node has or uses. REQUIRES: space is not ample.
 uint64_t DiskSpace::volume_bytes() const {
   const persistence::AppendLog* const log = durability_.log();
   return available_ + running_.bytes + durability_.saving().kept_bytes() +

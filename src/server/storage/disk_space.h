@@ -85,10 +85,6 @@ class DiskSpace {
 
   [[nodiscard]] uint64_t available_bytes() const { return available_; }
 
-  // Returns the space that this node has or uses. REQUIRES: the free space is known.
-  [[nodiscard]] uint64_t volume_bytes() const;
-  [[nodiscard]] uint64_t estimate_snapshot() const;
-
   [[nodiscard]] uint64_t reserve_bytes() const { return reserve_; }
 
   // After a failed write the log writes all unsynced bytes again, so they must fit in the reserve.
@@ -114,7 +110,9 @@ class DiskSpace {
   void set_level(DiskLevel level);
   void publish();
   void raise_conditions();
+  [[nodiscard]] uint64_t estimate_snapshot() const;
   [[nodiscard]] bool fits_snapshot() const;
+  [[nodiscard]] uint64_t volume_bytes() const;
 
   Runtime& runtime_;
   Storage& storage_;

@@ -170,15 +170,18 @@ void Durability::end_loading() {
   // One that is never used brings the clock to the present, and so the ceiling past it.
   Status status = ceiling_->raise_now(storage_.store().versions().next(runtime_.data_time_ms()));
   const bool is_logged = runtime_.values().appendonly;
-  const bool has_end_mark = status && runtime_.cluster() != nullptr && judge_log_tail();
-  if (runtime_.cluster() != nullptr) awaited_marked_ = awaited_at_start();
+  // If this start is interrupted, the next one must know that it can trust the hints in the log.
+  const bool has_full_log = is_logged && !directory_->was_unlogged() && !report.log.follows_repair;
+  if (has_full_log && runtime_.cluster() != nullptr) {
+    awaited_marked_ = persistence::Awaited::starting;
+  }
   if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
   if (status) {
     status = saving_.set_log_end(is_logged ? std::nullopt : std::optional(report.log.end));
   }
   if (status && is_logged) status = open_log();
   if (!status) return fail_start(status.error());
-  if (has_end_mark) begin_end_mark();
+  if (runtime_.cluster() != nullptr) begin_end_mark();
   watch_small_files();
   if (is_logged) saving_.ensure_restore_point();
   storage_.store().need_format(directory_->format());
@@ -193,23 +196,19 @@ void Durability::end_loading() {
   log_->request_sync();
 }
 
-// Returns false if this run can't keep an end mark.
-bool Durability::judge_log_tail() {
+// The old mark may go only now that the identity says that a start is under way.
+void Durability::begin_end_mark() {
   if (const Status opened = end_mark_.open(runtime_.env().disk, directory_->path()); !opened) {
-    runtime_.log().write(
+    return runtime_.log().write(
         LogLevel::warning,
         "cannot keep a mark of the log's end: {}. If this node is killed during a write, it will "
         "recover as after a power cut. Check the disk",
         opened.error().message);
-    return false;
   }
+  const Position end = report_->log.end;
   const persistence::Identity& last_run = directory_->identity();
   if (directory_->is_same_boot() && !last_run.clean_end && !directory_->was_unlogged()) {
-    report_->tail = end_mark_.compare({.begin = last_run.durable_end, .end = report_->log.end});
-  } else if (last_run.awaited == persistence::Awaited::synced && !report_->log.torn_has_good &&
-             !QUORIS_PLANTED("loss: a torn write counts under appendfsync always")) {
-    // A power cut tears only a write whose fsync had not ended, and so was not acknowledged.
-    report_->tail = persistence::LogTail::complete;
+    report_->tail = end_mark_.compare({.begin = last_run.durable_end, .end = end});
   }
   if (report_->tail == persistence::LogTail::shortened) {
     runtime_.log().write(
@@ -217,29 +216,6 @@ bool Durability::judge_log_tail() {
         "the append-only log is shorter than this node left it, although the machine has not "
         "rebooted. The node needs the other replicas for the missing writes. Check the disk");
   }
-  return true;
-}
-
-// What the next start may rely on if this one is interrupted.
-persistence::Awaited Durability::awaited_at_start() const {
-  using persistence::Awaited;
-  if (awaited() == Awaited::nothing || directory_->was_unlogged() || report_->log.follows_repair)
-    return Awaited::nothing;
-  // With a complete log, this start has no doubt to record first.
-  const persistence::Identity& last_run = directory_->identity();
-  const bool has_tail = report_->tail == persistence::LogTail::unknown
-                            ? report_->log.torn_bytes == 0
-                            : report_->tail == persistence::LogTail::complete;
-  const bool is_complete = has_tail && (last_run.clean_end || last_run.awaited == Awaited::synced);
-  return is_complete && awaited() == Awaited::synced &&
-                 !QUORIS_PLANTED("loss: a broken start counts under appendfsync always")
-             ? Awaited::synced
-             : Awaited::starting;
-}
-
-// The old mark may go only now that the identity has recorded this start.
-void Durability::begin_end_mark() {
-  const Position end = report_->log.end;
   end_mark_.begin({.begin = end, .end = end});
   files_.keep(persistence::kEndMarkName, [this, end] {
     Status opened = end_mark_.open(runtime_.env().disk, directory_->path());
@@ -268,8 +244,7 @@ persistence::Awaited Durability::awaited() const {
 void Durability::note_awaited() {
   if (!is_ready() || runtime_.replication() == nullptr) return;
   awaited_least_ = std::min(awaited_least_, awaited());
-  const bool is_start_safe =
-      awaited_marked_ == persistence::Awaited::synced || (log_ && log_->synced() >= start_end_);
+  const bool is_start_safe = log_ && log_->synced() >= start_end_;
   if (!is_start_safe && awaited_least_ != persistence::Awaited::nothing) return;
   if (awaited_least_ == awaited_marked_) return;
   if (const Status marked = directory_->mark_running(report_->log.end, awaited_least_); marked) {

@@ -199,8 +199,6 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void load_slice();
   void end_loading();
   void report_torn_tail(const persistence::Recovery::Report& report);
-  [[nodiscard]] bool judge_log_tail();
-  [[nodiscard]] persistence::Awaited awaited_at_start() const;
   void begin_end_mark();
   void watch_small_files();
   void fail_start(const Error& error);

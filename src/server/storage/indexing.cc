@@ -3,16 +3,11 @@
 #include <algorithm>
 
 #include "base/fault_point.h"
-#include "base/hash.h"
-#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "cluster/member/replication.h"
-#include "search/engine/withdrawal.h"
 #include "search/index/document_cost.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
-#include "store/catalog_key.h"
 
 namespace quoris::server {
 namespace {
@@ -25,15 +20,10 @@ constexpr size_t kQueryStepsPerTurn = 2 * kStepsPerMs;
 // A short query needs no more, so it does not wait behind long ones.
 constexpr size_t kQuerySliceStepsMin = kStepsPerMs / 10;
 
-// More than one writer's share, so that an ordinary turn leaves no key marked.
-constexpr size_t kMarkStepsPerTurn = 3 * kStepsPerMs / 2;
-
 // Background work looks at the clock after each round.
 constexpr size_t kIndexingRoundSteps = kStepsPerMs / 4;
 constexpr size_t kIndexingRoundsMax = 60;
 constexpr uint64_t kIndexingPauseUs = 10;
-
-constexpr size_t kLoggedNameBytesMax = 256;
 
 bool has_tiny_search_slices() { return QUORIS_LIMIT("search: tiny slices", false, true); }
 
@@ -49,10 +39,6 @@ MemoryPriority priority_of_search_holder(search::EngineHolder::Kind kind) {
   using Kind = search::EngineHolder::Kind;
   if (kind == Kind::index) return MemoryPriority::index;
   return kind == Kind::build ? MemoryPriority::index_build : MemoryPriority::client;
-}
-
-search::WriterId writer_at(std::string_view address) {
-  return search::WriterId{hash_bytes(address, {})};
 }
 
 }  // namespace
@@ -81,76 +67,33 @@ bool Indexing::is_turn_spent() const { return query_steps_ >= kQueryStepsPerTurn
 
 void Indexing::end_turn() {
   query_steps_ = 0;
-  if (!is_used()) [[likely]]
+  if (!has_news_ && !storage_.store().has_needed(store::DataFormat::search)) [[likely]]
     return;
   if (storage_.is_loading()) return;
-  search::Work slice = search_slice(kMarkStepsPerTurn);
+  search::Work slice(kStepsPerMs);
   engine_.follow_writes(slice);
-  backlog_bytes_ = guessed_.bytes();
   if (std::exchange(has_news_, false)) schedule_work();
 }
 
 void Indexing::on_second(uint64_t now_ns) {
   if (storage_.is_loading()) return;
-  if (is_used()) withdraw_failed_changes(now_ns);
   engine_.tick(static_cast<int64_t>(now_ns / kNsPerMs));
   schedule_work();
 }
 
-void Indexing::withdraw_failed_changes(uint64_t now_ns) {
-  constexpr uint64_t kWithdrawalNoticeNs = 3600 * kNsPerSecond;
-  if (now_ns > withdrawn_ns_ + kWithdrawalNoticeNs) withdrawn_.reset();
-  const WriteGate& gate = runtime_.gate();
-  const member::Replication* const replication = runtime_.replication();
-  if (replication != nullptr && !replication->has_begun()) return;
-  if (gate.has(GateReason::following) || !storage_.owns(DbIndex{0})) {
-    search::withdraw_failed_changes(engine_, nullptr);
-    return;
-  }
-  if (!gate.allows(GateAction::expire) || !gate.allows(GateAction::write) ||
-      storage_.is_locked(DbIndex{0}, store::kCatalogKey)) {
-    return;
-  }
-  store::Outbox& outbox = storage_.outbox();
-  outbox.begin();
-  store::Writer writer =
-      storage_.writer(DbIndex{0}, {.sink = outbox.sink()}, store::ExpiredKeys::remove);
-  const std::vector<std::string> names = search::withdraw_failed_changes(engine_, &writer);
-  outbox.end();
-  for (const std::string& name : names) {
-    withdrawn_ = name;
-    withdrawn_ns_ = now_ns;
-    runtime_.log().write(
-        LogLevel::warning,
-        "FT.ALTER of the search index {} was withdrawn, because its new fields do not fit",
-        quote_for_display(name.substr(0, kLoggedNameBytesMax)));
-  }
-}
-
 void Indexing::await_builds() {
   engine_.refresh();
-  is_starting_ = engine_.is_building();
+  const search::EngineStatus status = engine_.status();
+  is_starting_ = std::ranges::any_of(status.indexes, &search::IndexStatus::is_building);
 }
 
 bool Indexing::wants_turn() const {
   return query_steps_ > 0 || (has_news_ && !storage_.is_loading());
 }
 
-void Indexing::note_deferred() { has_news_ = has_had_news_ = true; }
-
-search::WriterId Indexing::current_writer() {
-  if (!remote_writer_.empty()) return writer_at(remote_writer_);
-  return running_session_ ? search::WriterId{raw(running_session_())} : search::kNoWriter;
-}
-
-bool Indexing::is_throttled(SessionId session) const {
-  return engine_.is_throttled(search::WriterId{raw(session)}) && !storage_.is_loading() &&
-         !QUORIS_PLANTED("search: a local writer is not throttled");
-}
-
-bool Indexing::is_throttled(std::string_view address) const {
-  return engine_.has_throttled_writers() && engine_.is_throttled(writer_at(address)) &&
-         !storage_.is_loading() && !QUORIS_PLANTED("search: a remote writer is not throttled");
+void Indexing::note_deferred(size_t steps) {
+  has_news_ = has_had_news_ = true;
+  if (charge_) charge_(steps * (kNsPerMs / kStepsPerMs));
 }
 
 bool Indexing::take_memory(search::MemoryUse use, size_t bytes, size_t held) {
@@ -214,12 +157,13 @@ void Indexing::promise_memory(search::PendingIndexBytes bytes) {
 }
 
 void Indexing::note_failure(std::string_view index, const std::optional<std::string>& key) {
+  constexpr size_t kLoggedBytesMax = 256;
   has_news_ = true;
   runtime_.log().write(
       LogLevel::warning,
       "the search index {} ran out of memory{}; its queries fail until it fits and is built again",
-      quote_for_display(index.substr(0, kLoggedNameBytesMax)),
-      key ? " at the key " + quote_for_display(key->substr(0, kLoggedNameBytesMax)) : "");
+      quote_for_display(index.substr(0, kLoggedBytesMax)),
+      key ? " at the key " + quote_for_display(key->substr(0, kLoggedBytesMax)) : "");
 }
 
 void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
@@ -234,16 +178,13 @@ void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
 void Indexing::schedule_work() {
   if (is_scheduled_ || !(is_starting_ || engine_.has_work())) return;
   is_scheduled_ = true;
-  const uint64_t pause_us =
-      QUORIS_FAULT_POINT("search: background work is slow") ? 2 * kUsPerMs : kIndexingPauseUs;
-  TimeShare::schedule(runtime_.env(), pause_us, [this](const TimeShare& share) { work(share); });
+  TimeShare::schedule(runtime_.env(), kIndexingPauseUs,
+                      [this](const TimeShare& share) { work(share); });
 }
 
 void Indexing::work(const TimeShare& share) {
   is_scheduled_ = false;
   if (storage_.is_loading() || !runtime_.gate().allows(GateAction::run_requests)) return;
-  // Forwarded requests may wait for this work, and only a turn looks at them.
-  if (engine_.has_throttled_writers() || engine_.is_building()) has_news_ = true;
   Clock& clock = runtime_.env().clock;
   const uint64_t began_ns = clock.monotonic_ns();
   for (size_t round = 0; round < kIndexingRoundsMax; ++round) {

@@ -531,8 +531,6 @@ void LocalJournal::on_second() {
                                  !missing_data().empty();
   if (!status().is_on() && !has_obsolete_note) return;
   if (!is_owner() || !runtime_.gate().allows(GateAction::maintain)) return;
-  if (runtime_.replication() != nullptr && !runtime_.replication()->may_maintain(PartitionIndex{0}))
-    return;
   if (has_obsolete_note) {
     static_cast<void>(serve({.action = JournalRequest::Action::note_missing}));
     return storage_.outbox().end_turn();

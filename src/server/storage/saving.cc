@@ -441,16 +441,9 @@ bool Saving::is_due_by_repair() const {
 bool Saving::is_due_by_save_points() const {
   const int64_t since_s = runtime_.now_us() / 1'000'000 - figures_.last_save_s;
   const uint64_t changes = runtime_.stats().keyspace.changes;
-  const auto is_reached = [&](const SavePoint& point) {
+  return std::ranges::any_of(runtime_.values().save, [&](const SavePoint& point) {
     return since_s > point.seconds && changes >= static_cast<uint64_t>(point.changes);
-  };
-  const std::vector<SavePoint>& points = runtime_.values().save;
-  if (std::ranges::none_of(points, is_reached)) return false;
-  // The log already has the changes, and a snapshot would hardly shorten the next start.
-  constexpr uint64_t kSnapshotPerSmallLog = 4;
-  const bool can_wait = runtime_.values().appendonly && !runtime_.settings().is_given("save") &&
-                        log_since_snapshot() < figures_.last_bytes / kSnapshotPerSmallLog;
-  return !can_wait || is_reached(std::ranges::max(points, {}, &SavePoint::seconds));
+  });
 }
 
 uint64_t Saving::log_since_snapshot() const {

@@ -96,10 +96,6 @@ store::CollectionLimits collection_limits_of(const SettingValues& values) {
   };
 }
 
-bool may_maintain_keyspace(const member::Replication* replication, DbIndex db) {
-  return replication == nullptr || replication->may_maintain(replication->partition_of(db));
-}
-
 }  // namespace
 
 Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory)
@@ -112,10 +108,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
            .store = store_,
            .stats = runtime.stats(),
            .outbox = outbox_,
-           .owns =
-               [this](DbIndex db) {
-                 return owns(db) && may_maintain_keyspace(runtime_.replication(), db);
-               },
+           .owns = [this](DbIndex db) { return owns(db); },
            .is_locked = [this](DbIndex db, std::string_view key) { return is_locked(db, key); }}),
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
@@ -238,7 +231,7 @@ uint64_t Storage::data_memory() const {
 uint64_t Storage::measure_excess() const {
   const bool is_following = runtime_.gate().has(GateReason::following);
   uint64_t limit = is_following ? budget_.data_limit_with_margin() : budget_.data_limit();
-  limit -= std::min(limit / 2, resident_memory_.reserve() + indexing_->backlog_bytes());
+  limit -= std::min(limit / 2, resident_memory_.reserve());
   if (runtime_.values().maxmemory == 0 && !is_following) return net_growth(data_memory(), limit);
   return used_memory() <= limit ? 0 : net_growth(counted_memory(), limit);
 }

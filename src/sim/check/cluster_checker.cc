@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "cluster/control/identity/roll_call.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/departures.h"
 #include "sim/cluster_looks.h"
@@ -146,10 +145,6 @@ void ClusterChecker::look_at_group() {
   Machine* leader = leader_of(world());
   if (leader == nullptr || !leader->control()->is_settled_leader()) {
     group_.leader.reset();
-    // A restarted member withholds its vote for a limited time.
-    for (const size_t each : group_.machines) {
-      if (world().machine(each).control()->roll_call().is_waiting()) group_.led_at_us = now_us;
-    }
     if (now_us - group_.led_at_us <= kLeaderUs) return;
     std::string names;
     for (const size_t each : group_.machines) {

@@ -164,8 +164,8 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
   }
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
   if (!world().shares_data() || !partition) return;
-  // A hidden process speaks of its own cluster, which has acknowledged nothing.
-  if (machine.is_hidden()) return excuse(Excuse::loss_second_cluster);
+  // A second founder speaks of its own cluster, which has acknowledged nothing.
+  if (machine.is_second_founder()) return excuse(Excuse::loss_second_cluster);
   const topology::Partition& entry = machine.control()->map().partitions[raw(*partition)];
   const std::vector<NodeNumber>& replicas = entry.replicas;
   const auto discarded = static_cast<size_t>(std::ranges::count_if(

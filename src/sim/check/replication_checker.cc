@@ -94,14 +94,6 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   }
 }
 
-// The replica can't know what it has forgotten. The partition's promises still hold.
-void ReplicationChecker::on_restored(Machine& /*machine*/, NodeNumber node) {
-  for (State& state : states_) {
-    state.replicas[node].acknowledged = {};
-    state.replicas[node].fence = Epoch{0};
-  }
-}
-
 void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) written.emplace(world().options().partitions);

@@ -140,7 +140,6 @@ class ReplicationChecker final : public Checker, private data::Watcher {
 
   void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;
-  void on_restored(Machine& machine, NodeNumber node) override;
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
 
   void on_early_batch(Machine& machine, std::span<const store::Mutation> batch) override {

@@ -141,13 +141,13 @@ class SimDisk::SimWords final : public MappedWords {
 
   [[nodiscard]] uint64_t load(size_t index) const override {
     uint64_t value = 0;
-    if (inode_->content.size() < (index + 1) * sizeof value) return value;
+    if (inode_->content.size() < kBytes) return value;
     std::memcpy(&value, &inode_->content[index * sizeof value], sizeof value);
     return value;
   }
 
   void store(size_t index, uint64_t value) override {
-    if (life_ != disk_.life_ || inode_->content.size() < (index + 1) * sizeof value) return;
+    if (life_ != disk_.life_ || inode_->content.size() < kBytes) return;
     std::memcpy(&inode_->content[index * sizeof value], &value, sizeof value);
   }
 

@@ -10,7 +10,6 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
-#include "sim/heap_model.h"
 #include "sim/scenarios/client_scenario.h"
 
 namespace quoris::sim {
@@ -44,6 +43,7 @@ class GreedyClientsScenario final : public ClientScenario {
   };
 
   // The model has no allocator, so only the program's code is added to it.
+  static constexpr uint64_t kCodeBytes = 15 * server::kMiB;
   static constexpr size_t kPieceBytes = 100'000;
   static constexpr const char* kValue = "{greedy}value";
   static constexpr const char* kList = "{greedy}list";
@@ -122,7 +122,7 @@ class GreedyClientsScenario final : public ClientScenario {
 
   void check_memory(Machine& machine) {
     if (machine.node() == nullptr || !complaints().empty()) return;
-    const uint64_t bytes = modeled_resident_bytes(*machine.node());
+    const uint64_t bytes = kCodeBytes + machine.node()->storage().used_memory();
     if (bytes <= kMemoryLimit) return;
     complain(fmt::format("{} us: {} is killed, because it uses {} bytes of a memory-limit of {}",
                          world().now_us(), machine.name(), bytes, kMemoryLimit));

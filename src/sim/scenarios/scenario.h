@@ -18,7 +18,6 @@
 
 namespace quoris::sim {
 
-class SeededFaultPoints;
 class ServiceChecker;
 
 class Scenario : public Checker {
@@ -33,7 +32,6 @@ class Scenario : public Checker {
     const TimeChecker& time;
     const ServiceChecker& service;
     const FaultPointHits& fault_point_hits;
-    SeededFaultPoints& fault_points;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}
@@ -78,8 +76,8 @@ struct ScenarioRow {
   std::unique_ptr<Scenario> (*make)(const Scenario::Context& context) = nullptr;
   // False if it tests what only a sharded cluster does, or measures what a pause would distort.
   bool allows_split = true;
-  // It copies and destroys machines. So it plays the faults and chooses the checkers itself, and
-  // the run lasts until it is idle.
+  // It copies and destroys machines, which the run's other checkers can't follow. So it alone plays
+  // faults and judges, and the run lasts until it is idle.
   bool owns_machines = false;
   // It needs several partitions or more than four nodes.
   bool needs_larger_cluster = false;

@@ -47,19 +47,14 @@ extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPinExpiryScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kPlatformScenario;
-extern const ScenarioRow kPlatformCacheScenario;
 extern const ScenarioRow kPlatformCloneScenario;
-extern const ScenarioRow kPlatformCrashLoopScenario;
 extern const ScenarioRow kPlatformDamageScenario;
 extern const ScenarioRow kPlatformDestroyScenario;
 extern const ScenarioRow kPlatformDisksScenario;
-extern const ScenarioRow kPlatformFullScenario;
-extern const ScenarioRow kPlatformGrowScenario;
 extern const ScenarioRow kPlatformOutageScenario;
 extern const ScenarioRow kPlatformReconfigureScenario;
 extern const ScenarioRow kPlatformReplaceScenario;
 extern const ScenarioRow kPlatformRestartScenario;
-extern const ScenarioRow kPlatformRestoreScenario;
 extern const ScenarioRow kPlatformStandbyScenario;
 extern const ScenarioRow kPlatformSurgeScenario;
 extern const ScenarioRow kQueuesScenario;
@@ -144,19 +139,14 @@ constexpr std::array kScenarioRows = {
     &kPinExpiryScenario,             //
     &kPipelinesScenario,             //
     &kPlatformScenario,              //
-    &kPlatformCacheScenario,         //
     &kPlatformCloneScenario,         //
-    &kPlatformCrashLoopScenario,     //
     &kPlatformDamageScenario,        //
     &kPlatformDestroyScenario,       //
     &kPlatformDisksScenario,         //
-    &kPlatformFullScenario,          //
-    &kPlatformGrowScenario,          //
     &kPlatformOutageScenario,        //
     &kPlatformReconfigureScenario,   //
     &kPlatformReplaceScenario,       //
     &kPlatformRestartScenario,       //
-    &kPlatformRestoreScenario,       //
     &kPlatformStandbyScenario,       //
     &kPlatformSurgeScenario,         //
     &kQueuesScenario,                //

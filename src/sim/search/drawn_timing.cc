@@ -46,6 +46,8 @@ constexpr std::array kDurationRows = {
     QUORIS_DURATION(resync_sender_timeout_us),
     QUORIS_DURATION(mismatch_grace_us),
     QUORIS_DURATION(resync_receiver_timeout_us),
+    QUORIS_DURATION(resync_pause_per_command_us),
+    QUORIS_DURATION(resync_pause_max_us),
     QUORIS_DURATION(hint_silence_us),
     QUORIS_DURATION(hint_floor_interval_us),
     QUORIS_DURATION(hinted_delete_wait_us),

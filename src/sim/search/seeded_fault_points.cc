@@ -69,7 +69,7 @@ void SeededFaultPoints::note_broken(std::string_view condition, std::string_view
 }
 
 bool SeededFaultPoints::fires(std::string_view name) {
-  if (!may_fire_ || is_paused_) return false;
+  if (!may_fire_ || is_quiet_) return false;
   Point& asked = point(name);
   if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;
   note_reached(name);

@@ -36,9 +36,6 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
 
   void note_broken(std::string_view condition, std::string_view file, int line) override;
 
-  // Paused points don't fire.
-  void set_paused(bool is_paused) { is_paused_ = is_paused; }
-
   // How often each rare branch was reached and each fault point fired.
   [[nodiscard]] const std::map<std::string_view, uint64_t>& reached() const { return reached_; }
 
@@ -50,7 +47,7 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
     uint64_t permille = 0;  // 0: disabled
   };
 
-  void on_quiet() override { set_paused(true); }
+  void on_quiet() override { is_quiet_ = true; }
 
   void on_turn(Machine& /*machine*/) override { hits_.watch_resyncs(); }
 
@@ -58,7 +55,7 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
 
   bool may_fire_;
   bool has_tiny_limits_;
-  bool is_paused_ = false;
+  bool is_quiet_ = false;
   FaultPoints* before_;
   std::map<std::string_view, Point> points_;
   std::map<std::string_view, uint64_t> reached_;

@@ -44,8 +44,6 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.5.0", WireFamily::request, 22, 25},
     {"0.5.0", WireFamily::mutation, 19, 19, "upgrade: move_key mutations begin"},
     {"0.5.0", WireFamily::data_format, 11, 12},
-    {"0.6.0", WireFamily::bus_message, 50, 50},
-    {"0.6.0", WireFamily::item, 50, 50},
     {"0.6.0", WireFamily::notification, 42, 42},
 });
 

@@ -32,7 +32,6 @@ constexpr auto kTextLists = std::to_array<TextList>({
     {.name = "library", .field = &Manifest::libraries},
     {.name = "user", .field = &Manifest::users},
     {.name = "setting", .field = &Manifest::settings},
-    {.name = "missing-data", .field = &Manifest::missing_data},
 });
 
 std::string skippable_header(uint64_t size) {

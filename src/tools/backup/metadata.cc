@@ -6,7 +6,6 @@
 #include <map>
 
 #include "resp/refusals.h"
-#include "search/query_settings.h"
 #include "tools/common/replies.h"
 
 namespace quoris::tools {
@@ -78,15 +77,9 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
     if (!reply->items.empty()) values[std::string(name)] = field_of(*reply, name).text;
   }
   // A backup fits a cluster of any shape, so it has no settings of the topology.
-  for (const char* name :
-       {"auto-split", "bootstrap-expect", "forget-after", "heal-after", "on-data-loss",
-        "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
+  for (const char* name : {"auto-split", "bootstrap-expect", "forget-after", "heal-after",
+                           "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
     values.erase(name);
-  }
-  // 0.5.0 lacks these settings, and can restore a backup in which none was changed.
-  for (const search::ConfigOption& option : search::config_options({})) {
-    const auto found = values.find(std::string(option.setting));
-    if (found != values.end() && found->second == std::to_string(option.value)) values.erase(found);
   }
   for (const auto& [name, value] : values) {
     manifest.settings.push_back(fmt::format("{} {}", name, value));

@@ -55,10 +55,6 @@ Status BackupSource::read_metadata_of(Client& server, Manifest& manifest) {
                    read.error().message + "\n--data-only leaves out users and settings"};
     }
   }
-  const Result<resp::Value> info = server.call({"INFO", "replication"});
-  if (!info) return info.error();
-  if (std::string missing = info_field(*info, "master_missing_data"); !missing.empty())
-    manifest.missing_data.push_back(std::move(missing));
   return read_members(server);
 }
 

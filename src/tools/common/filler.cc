@@ -126,10 +126,6 @@ Status Filler::write(SourceKey&& key) {
   return ok();
 }
 
-Status Filler::verify_again(const KeySource& source) {
-  return outcome_.suspects_loss() ? verify(source) : ok();
-}
-
 Status Filler::verify(const KeySource& source) {
   is_verifying_ = true;
   seen_ = 0;

@@ -45,9 +45,6 @@ class Filler {
   // Writes the keys, reads them back, and prints "VERB 5 keys".
   [[nodiscard]] Status fill(const KeySource& source, std::string_view verb);
 
-  // Reads the keys back once more if the target may have lost some. REQUIRES: fill() verified them.
-  [[nodiscard]] Status verify_again(const KeySource& source);
-
   // The reply to FUNCTION LOAD, which may be an error of the server's.
   [[nodiscard]] Result<resp::Value> load_library(std::string_view code);
 

@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "base/join_strings.h"
 #include "resp/refusals.h"
 #include "search/schema/dump.h"
 #include "search/schema/render.h"
-#include "tools/common/replies.h"
 
 namespace quoris::tools {
 
@@ -34,67 +32,6 @@ Result<bool> send_definition(Site& target, const search::DefinitionCommands& com
     return false;
   }
   return true;
-}
-
-// A replica answers a plain FT.INFO from its own index, but leaves a MULTI to the primaries.
-Result<resp::Value> read_index_info(Client& server, const std::string& name, bool asks_primaries) {
-  if (!asks_primaries) return server.call({"FT.INFO", name});
-  const auto replies = server.pipeline(3, [&name](Connection& connection) {
-    connection.send({"MULTI"});
-    connection.send({"FT.INFO", name});
-    connection.send({"EXEC"});
-  });
-  if (!replies) return replies.error();
-  return replies->back().items.empty() ? replies->back() : replies->back().items[0];
-}
-
-// Doesn't wait for the links of vectors: queries work without them, and they add little memory.
-Status await_index(Client& server, const std::string& name, const LineSink& print,
-                   LeftOut& refused) {
-  constexpr uint64_t kBuildPollUsMax = 1'000'000;
-  ProgressTimer progress(server.edge().clock);
-  uint64_t pause_us = 5'000;
-  bool asks_primaries = false;
-  while (true) {
-    const Result<resp::Value> info = read_index_info(server, name, asks_primaries);
-    if (!info) return info.error();
-    const std::string error =
-        info->items.empty() ? info->text
-                            : field_of(field_of(*info, "Index Errors"), "last indexing error").text;
-    if (error.starts_with("OOM")) {
-      refused.add(search::refused_index_kind(error), name);
-      return ok();
-    }
-    if (info->items.empty() && !error.starts_with("Timeout") && !error.starts_with("LOADING")) {
-      if (asks_primaries) return ok();
-      print(fmt::format("WARNING: the index {} was not verified: {}", quote_for_display(name),
-                        error));
-      return ok();
-    }
-    const double part =
-        parse_double(field_of(*info, "percent_indexed").text).value_or(info->items.empty() ? 0 : 1);
-    if (part >= 1) {
-      if (std::exchange(asks_primaries, true)) return ok();
-      continue;
-    }
-    if (progress.is_due())
-      print(fmt::format("indexing: {:.0f} % of {}", 100 * part, quote_for_display(name)));
-    pause_us = std::min(2 * pause_us, kBuildPollUsMax);
-    server.edge().pause(pause_us);
-  }
-}
-
-Status verify_indexes(Filler& filler, const KeySource& keys, const search::Catalog& wanted,
-                      const LineSink& print, LeftOut& refused) {
-  LeftOut unused;
-  const Result<IndexDefinitions> found = read_indexes(filler.site(), unused);
-  if (!found) return found.error();
-  for (const auto& [name, schema] : found->catalog.indexes()) {
-    if (!wanted.indexes().contains(name)) continue;
-    if (Status built = await_index(filler.site().owner_of({}), name, print, refused); !built)
-      return built;
-  }
-  return filler.verify_again(keys);
 }
 
 }  // namespace
@@ -141,13 +78,9 @@ Result<uint64_t> write_indexes(Site& target, const IndexDefinitions& wanted, boo
   return created;
 }
 
-Status load_indexes(Filler& filler, const KeySource& keys, std::string_view catalog,
-                    const LineSink& print, LeftOut* left_out) {
-  if (catalog.empty()) return ok();
-  if (!filler.options().selection.has_indexes()) {
-    print("search indexes are left out, because not all keys of database 0 are selected");
-    return ok();
-  }
+Status load_indexes(Filler& filler, std::string_view catalog, const LineSink& print,
+                    LeftOut* left_out) {
+  if (catalog.empty() || !filler.options().selection.has_indexes()) return ok();
   Result<search::Catalog> decoded = search::Catalog::decode(catalog);
   if (!decoded) return filler.after_some(decoded.error());
   if (filler.options().is_dry_run) {
@@ -157,15 +90,11 @@ Status load_indexes(Filler& filler, const KeySource& keys, std::string_view cata
   if (const Status ready = filler.begin(DbIndex{0}); !ready)
     return filler.after_some(ready.error());
   LeftOut refused;
-  LeftOut& failed = left_out == nullptr ? refused : *left_out;
   const Result<uint64_t> created =
-      write_indexes(filler.site(), {.catalog = *decoded}, filler.options().replaces, failed);
+      write_indexes(filler.site(), {.catalog = std::move(*decoded)}, filler.options().replaces,
+                    left_out == nullptr ? refused : *left_out);
   if (!created) return filler.after_some(created.error());
   if (*created > 0) print("created " + counted_indexes(*created));
-  if (filler.options().verifies) {
-    const Status verified = verify_indexes(filler, keys, *decoded, print, failed);
-    if (!verified) return filler.after_some(verified.error());
-  }
   if (refused.empty()) return ok();
   return Error{Errc::invalid_argument, "the keys are restored, but not all indexes:\n" +
                                            join_strings(refused.lines(), "\n")};

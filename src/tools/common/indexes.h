@@ -21,10 +21,9 @@ namespace quoris::tools {
                                              bool replaces, LeftOut& refused);
 
 // Creates none if only some keys of database 0 are selected. `catalog` is encoded. Without
-// `left_out`, a refused index is an error. If the filler verifies, this waits for the builds,
-// which may fail or evict keys. REQUIRES: the filler has written `keys`.
-[[nodiscard]] Status load_indexes(Filler& filler, const KeySource& keys, std::string_view catalog,
-                                  const LineSink& print, LeftOut* left_out = nullptr);
+// `left_out`, a refused index is an error. REQUIRES: all keys are written and settled.
+[[nodiscard]] Status load_indexes(Filler& filler, std::string_view catalog, const LineSink& print,
+                                  LeftOut* left_out = nullptr);
 
 // "2 search indexes".
 [[nodiscard]] std::string counted_indexes(uint64_t count);

@@ -41,7 +41,7 @@ class Importer {
     const Result<KeySource> keys = open_keys(inputs->files);
     if (!keys) return keys.error();
     if (const Status done = filler_.fill(*keys, "imported"); !done) return done.error();
-    if (const Status done = load_indexes(filler_, *keys, catalog_, print_, &left_out_); !done)
+    if (const Status done = load_indexes(filler_, catalog_, print_, &left_out_); !done)
       return done.error();
     const Result<uint64_t> loaded = load_libraries();
     if (!loaded) return filler_.after_some(loaded.error());

@@ -24,7 +24,7 @@ Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& fi
   filler.expect(manifest.keys);
   if (Status filled = filler.fill(keys, "restored"); !filled) return filled;
   for (const std::string& line : manifest.unsupported_indexes) print("WARNING: " + line);
-  const Status indexed = load_indexes(filler, keys, manifest.catalog, print);
+  const Status indexed = load_indexes(filler, manifest.catalog, print);
   const Status loaded = load_libraries(filler, manifest.libraries, print);
   return indexed ? loaded : indexed;
 }
@@ -82,13 +82,10 @@ std::string describe_contents(const Manifest& manifest) {
   std::string data = counted(manifest.keys, "key");
   const auto indexes = store::decode_catalog_records(manifest.catalog);
   if (indexes && !indexes->empty()) data += ", " + counted_indexes(indexes->size());
-  std::string text = fmt::format("{}, {} function {}, {} and {}", data, manifest.libraries.size(),
-                                 manifest.libraries.size() == 1 ? "library" : "libraries",
-                                 counted(manifest.users.size(), "user"),
-                                 counted(manifest.settings.size(), "setting"));
-  for (const std::string& cause : manifest.missing_data)
-    text += ". WARNING: the source was a standby that lacked data: " + quote_for_display(cause);
-  return text;
+  return fmt::format("{}, {} function {}, {} and {}", data, manifest.libraries.size(),
+                     manifest.libraries.size() == 1 ? "library" : "libraries",
+                     counted(manifest.users.size(), "user"),
+                     counted(manifest.settings.size(), "setting"));
 }
 
 Status check_archive(FileBytes file, const LineSink& print) {

@@ -55,7 +55,7 @@ class Restorer {
     if (options_.has_moment() && options_.filler.selection.is_all() && !libraries.empty()) {
       print_("functions have no history, so these are the newest ones in the directories");
     }
-    const Status indexed = load_indexes(filler_, keys, catalog_, print_);
+    const Status indexed = load_indexes(filler_, catalog_, print_);
     const Status loaded = load_libraries(filler_, libraries, print_);
     return indexed ? loaded : indexed;
   }

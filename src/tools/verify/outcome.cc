@@ -79,11 +79,6 @@ Status OutcomeCheck::verify(const KeySource& written, const LineSink& print) {
   return ok();
 }
 
-bool OutcomeCheck::suspects_loss() {
-  const Result<resp::Value> info = target_.call({"INFO"});
-  return !info || !cause_of_loss(*info).empty();
-}
-
 std::string OutcomeCheck::cause_of_loss(const resp::Value& info) {
   if (!resp::error_in(info).empty()) return "evictions can't be ruled out without INFO";
   if (target_.address() == address_before_) {

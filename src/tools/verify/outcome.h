@@ -22,9 +22,6 @@ class OutcomeCheck {
 
   [[nodiscard]] Status verify(const KeySource& written, const LineSink& print);
 
-  // Returns true if the target may have evicted or lost keys since begin().
-  [[nodiscard]] bool suspects_loss();
-
  private:
   // Returns what has removed keys since begin(); empty if nothing is known to.
   [[nodiscard]] std::string cause_of_loss(const resp::Value& info);

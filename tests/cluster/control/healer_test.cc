@@ -1,11 +1,128 @@
+#include "cluster/control/leader/healer.h"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <map>
+#include <string>
+
+#include "base/units.h"
+#include "cluster/control/leader/leader_policy.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
+#include "cluster/topology/host_identity.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
-#include "tests/cluster/control/healing_cluster.h"
+#include "tests/cluster/topology/test_cluster.h"
 #include "tests/fails_with.h"
 
 namespace quoris::control::healer_test {
+
+using Catch::Contains;
+using membership::Notes;
+using topology::MemberState;
+using topology::testing::node;
+using topology::testing::nodes;
+
+topology::Newcomer recent_node(uint64_t number, char rack) {
+  topology::Newcomer who = topology::testing::newcomer(number, std::string(1, rack));
+  who.program = "0.5.0";
+  return who;
+}
+
+// Runs the policy of node 1, and carries out its orders. `racks` has a letter for each member.
+struct Healing final : topology::testing::TestCluster, LeaderView {
+  explicit Healing(std::string_view racks, uint16_t partitions = 1)
+      : TestCluster(partitions, 3, recent_node(1, racks[0])) {
+    set(topology::kDataSetting, "shared");
+    set(topology::kHealAfterSetting, "30");
+    set(topology::kForgetAfterSetting, "60");
+    configuration.voters = nodes({1});
+    start(1);
+    for (const char rack : racks.substr(1)) {
+      add(rack);
+      run(3);
+    }
+  }
+
+  void set(std::string_view name, const char* value) { map.put_setting(name, value); }
+
+  void start(uint16_t number) {
+    Notes notes{.flags = Notes::kHasLoaded};
+    notes.set_behind(0);
+    views[number] = {.was_heard = true,
+                     .boot = BootNumber{1},
+                     .flags = notes.flags,
+                     .clock_offset_us = 0,
+                     .keys = 100,
+                     .has_caught_up = true,
+                     .is_lease_over = true,
+                     .load = membership::Load{.memory = 1'000}};
+  }
+
+  void add(char rack = 'a', std::string_view name = {}) {
+    topology::Newcomer who = recent_node(raw(map.next_number), rack);
+    if (!name.empty()) who.name = name;
+    const NodeNumber number = must(topology::AddMember{.newcomer = who}).number;
+    must(topology::announce_host_identity(number, {.kernel = who.identity}));
+    start(raw(number));
+  }
+
+  void kill(uint16_t number) { views[number].liveness = Liveness::down; }
+
+  [[nodiscard]] MemberView look(NodeNumber number) const override { return views.at(raw(number)); }
+
+  void run(uint64_t seconds) {
+    constexpr uint64_t kStepUs = 250'000;
+    for (uint64_t i = 0; i < seconds * kUsPerSecond / kStepUs; ++i) {
+      limits.now_us += kStepUs;
+      for (auto& [number, view] : views) {
+        if (view.liveness == Liveness::down) view.down_us += kStepUs;
+        if (view.down_us == 0 && number != silent) view.map_version = map.version;
+      }
+      const Orders orders = policy.decide(map, configuration, *this, node(1), limits);
+      for (const topology::MapChange& change : orders.changes) must(change);
+      if (orders.configuration) reconfigure(*orders.configuration);
+      end_moves([this](const topology::Partition& partition) {
+        return do_moves_end && std::ranges::all_of(partition.future, [this](NodeNumber one) {
+                 return can_be_primary(map, one);
+               });
+      });
+    }
+  }
+
+  void reconfigure(const raft::Change& change) {
+    std::erase(configuration.voters, change.node);
+    std::erase(configuration.learners, change.node);
+    if (change.kind == raft::ChangeKind::remove) return;
+    auto& to =
+        change.kind == raft::ChangeKind::promote ? configuration.voters : configuration.learners;
+    to.insert(std::ranges::lower_bound(to, change.node), change.node);
+  }
+
+  [[nodiscard]] bool lists(uint16_t number) const { return map.find(node(number)) != nullptr; }
+
+  [[nodiscard]] const topology::Member& member(uint16_t number) const {
+    REQUIRE(lists(number));
+    return *map.find(node(number));
+  }
+
+  [[nodiscard]] bool vacated(uint16_t number) const { return is_vacated(map, member(number)); }
+
+  [[nodiscard]] bool holds(uint16_t number) const { return holds_replicas(map, node(number)); }
+
+  [[nodiscard]] bool waits(uint16_t number) const { return is_waiting_newcomer(map, node(number)); }
+
+  [[nodiscard]] std::string obstacle() { return policy.healer().obstacle(); }
+
+  raft::Configuration configuration;
+  std::map<uint16_t, MemberView> views;
+  LeaderPolicy policy;
+  LeaderLimits limits{.clock_limit_us = 500'000, .voter_away_us = 10'000'000, .moves_at_once = 4};
+  uint16_t silent = 0;  // has died, but nobody has noticed
+  bool do_moves_end = true;
+};
 
 TEST_CASE("healer: a dead member is vacated, stays listed, and is forgotten", "[control]") {
   fails_with("healing: a vacated member is dropped at once");
@@ -74,20 +191,17 @@ TEST_CASE("healer: a lost majority is neither vacated nor a time to forget", "[c
   CHECK_FALSE(cluster.lists(6));
 }
 
-TEST_CASE("healer: beside an older member, gossip tells whether a receiver has room", "[control]") {
+TEST_CASE("healer: a receiver needs memory, unless it may evict any key", "[control]") {
   fails_with("healing: the receivers' room is ignored");
   Healing cluster("aaaa");
-  cluster.map.find(node(2))->program = "0.5.0";
-  cluster.views[4].load->maxmemory = 900'000;
+  cluster.views[4].load->maxmemory = 1'100;
   cluster.kill(3);
   cluster.run(35);
-  CHECK_THAT(cluster.obstacle(), Contains("node4 lacks 100000 bytes of memory"));
+  CHECK_THAT(cluster.obstacle(), Contains("node4 would use more than 90%"));
   CHECK_FALSE(cluster.vacated(3));
-  SECTION("more memory") { cluster.views[4].load->maxmemory = 1'000'000; }
-  SECTION("a cache") {
-    for (auto& [number, view] : cluster.views) view.flags |= Notes::kEvicts;
-  }
-  SECTION("as much as a member that has the data") { cluster.views[1].load->maxmemory = 900'000; }
+  SECTION("more memory") { cluster.views[4].load->maxmemory = 1'200; }
+  SECTION("a cache") { cluster.views[4].flags |= Notes::kEvicts; }
+  SECTION("as much as a member that has the data") { cluster.views[1].load->maxmemory = 1'100; }
   cluster.run(3);
   CHECK_FALSE(cluster.holds(3));
 }
@@ -95,7 +209,6 @@ TEST_CASE("healer: beside an older member, gossip tells whether a receiver has r
 TEST_CASE("healer: the moves stop when a receiver's disk runs low", "[control]") {
   Healing cluster("aaaa", 16);
   cluster.do_moves_end = false;
-  cluster.map.find(node(2))->program = GENERATE("0.5.0", "0.6.0");
   cluster.kill(3);
   cluster.run(35);
   REQUIRE(cluster.count_moving() > 0);

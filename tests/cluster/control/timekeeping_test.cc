@@ -34,7 +34,7 @@ TEST_CASE("control: a member whose wall clock jumps keeps its time and its lease
   await_leases(world);
   world.advance_ms(2'000);
   const size_t wrong = (world.leader() + GENERATE(0, 1)) % world.size();
-  world.node(wrong).clock().jump_wall_us(GENERATE(1, -1) * kClockJumpUs);
+  world.node(wrong).clock().jump_wall_us(GENERATE(kClockJumpUs, -kClockJumpUs));
   for (int i = 0; i < 30; ++i) {
     world.advance_ms(100);
     REQUIRE(time_error_ms(world, wrong) <= 1);
@@ -108,7 +108,7 @@ TEST_CASE("control: all clocks are set together, and the time follows them", "[c
   world.start_all();
   await_leases(world);
   world.advance_ms(2'000);
-  const int64_t by_us = GENERATE(1, -1) * kClockJumpUs;
+  const int64_t by_us = GENERATE(kClockJumpUs, -kClockJumpUs);
   for (size_t i = 0; i < world.size(); ++i) world.node(i).clock().jump_wall_us(by_us);
   world.advance_ms(500);
   for (size_t i = 0; i < world.size(); ++i) {

@@ -27,7 +27,6 @@ Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
   parts.emplace(Replicator::Parts{
       .now_us = [this] { return now_us += us_of_look; },
       .now_ms = [this] { return kStartMs + clock_off_ms + static_cast<int64_t>(now_us / 1000); },
-      .cpu_ns = [this] { return cpu_ns(); },
       .lease_until_us = [] { return 0; },
       .report_move = [this](PartitionIndex, Epoch) { ++moved; },
       .report_drained = [this](PartitionIndex, Epoch) { ++drained; },

@@ -104,7 +104,6 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   size_t moved = 0;                        // ... whose newcomers may take over
   bool names_keys = false;                 // keys_of() knows the keys of "GET key..."
   std::function<void(topology::ClusterMap&)> edit_map;  // called by begin_epoch(), if set
-  std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };
   store::Store store;
   store::Outbox outbox;
   std::optional<ReplicatorParts> parts;

@@ -442,7 +442,7 @@ TEST_CASE("members: a list of leaves that there are not ends a walk like an empt
                                     .leaves = {{.leaf = 0, .keys = {}},
                                                {.leaf = 0, .keys = {}},
                                                {.leaf = 5'000, .keys = {}}}});
-  CHECK(bench.heard<LeafValues>(kThird).size() == 19);  // the one value, in parts of 32 KiB
+  CHECK(bench.heard<LeafValues>(kThird).size() == 5);  // parts of the one value
   const auto lines = bench.heard<InSync>(kThird);
   REQUIRE(!lines.empty());
   CHECK(lines.back().request == 2);

@@ -60,7 +60,6 @@ struct Pair : store::BatchListener {
   }
 
   void on_turn_end() override {
-    ++turns;
     staging_peak = std::max(staging_peak, receiver.replicator->staging_memory());
   }
 
@@ -124,7 +123,6 @@ struct Pair : store::BatchListener {
   size_t longest_message = 0;
   size_t staging_peak = 0;
   size_t keys_peak = 0;
-  size_t turns = 0;  // of the receiver
 };
 
 // Starts `bench` on a log, and lets it finish what it finds.
@@ -182,22 +180,6 @@ TEST_CASE("staging: old and new keys are not in memory together", "[data]") {
   const store::Entry* const list = copy.find(copy.hashed(key));
   REQUIRE(list != nullptr);
   CHECK(store::collection_size(*list) == kKeys);
-}
-
-TEST_CASE("staging: only applying a batch takes a whole turn", "[data]") {
-  fails_with("data: each access to an installation file takes a turn");
-  Pair pair(1);
-  pair.fill("new");
-  // The search for later removals passes over a hundred batches, and logs nothing.
-  size_t longest_gap = 0;
-  bool was_installing = false;
-  pair.after_batch = [&] {
-    if (was_installing) longest_gap = std::max(longest_gap, pair.turns);
-    was_installing = pair.receiver.replica().is_installing();
-    pair.turns = 0;
-  };
-  pair.finish();
-  CHECK(longest_gap < 10);
 }
 
 TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {
@@ -339,6 +321,18 @@ TEST_CASE("staging: a renamed value goes in parts, with its later changes", "[da
   CHECK(pair.requests.size() == 1);
   CHECK(pair.longest_message < 2 * kBatchBytes);
   CHECK((pair.receiver.value_of("to") == pair.sender.value_of("to")));
+}
+
+TEST_CASE("staging: a resync that the quorum needs is not throttled", "[data]") {
+  const bool is_needed = GENERATE(false, true);
+  Pair pair(0);
+  pair.fill("new", 2'000, 10);
+  pair.sender.link(kSecond, !is_needed);
+  for (uint64_t id = 1; id <= 6; ++id) {
+    pair.sender.ask(kThird, id, "GET a", Level::one);
+    pair.exchange();
+  }
+  CHECK(pair.receiver.replica().is_in_sync() == is_needed);
 }
 
 }  // namespace quoris::data::testing::staging_test

@@ -59,12 +59,6 @@ TEST_CASE("expression: operators and functions give their values", "[search]") {
       {"timefmt(month(1709210096), '%a %j %T')", "Thu 032 00:00:00"},
       {"hour(-1)", "-3600"},
       {"year(1e300)", "null"},
-      {"parsetime('2024-02-29T13:34:56+0100', '%FT%T%z')", "1709210096"},
-      {"parsetime('1970-02', '%Y-%m')", "2678400"},
-      {"parsetime(@s, '%F')", "null"},
-      {"geodistance('0,1', '0,2')", "111226.3"},
-      {"geodistance(0, 1, '0,2') - geodistance(0, '1', 0, 2)", "0"},
-      {"geodistance(0, 1, 2)", "nan"},
   };
   for (const auto& [text, value] : cases) {
     CAPTURE(text);

@@ -4,7 +4,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "search/engine/backlog.h"
 #include "search/engine/expiry.h"
 #include "search/engine/indexed_keys.h"
 #include "search/engine/part.h"
@@ -31,9 +30,7 @@ class Member final : public EngineOwner {
     bench.store.set_partitions(PartitionCount{1}, kCapacity);
   }
 
-  void note_deferred() override {}
-
-  WriterId current_writer() override { return writer; }
+  void note_deferred(size_t steps) override { deferred = steps; }
 
   bool take_memory(MemoryUse /*use*/, size_t /*bytes*/, size_t /*held*/) override { return true; }
 
@@ -105,7 +102,7 @@ class Member final : public EngineOwner {
   }
 
   std::shared_ptr<const Schema> schema;
-  WriterId writer{1};
+  size_t deferred = 0;
   command::testing::Bench bench;
   IndexedKeys keys{bench.store};
   Engine engine{bench.store, true, *this, nullptr};
@@ -165,29 +162,6 @@ TEST_CASE("engine: keys may come and go during a build", "[search]") {
   CHECK(member.difference().empty());
 }
 
-TEST_CASE("engine: builds share one scan, also if they begin at different times", "[search]") {
-  Member member;
-  if (GENERATE(true, false)) member.split();
-  member.fill(1000, 3000);
-  member.define();
-  const size_t alone = member.finish();
-  Catalog catalog;
-  size_t together = 0;
-  for (int tenant = 100; tenant < 300; ++tenant) {
-    Schema schema = *member.schema;
-    schema.name = schema.prefixes[0] = fmt::format("d:{}", tenant);
-    catalog.put(std::make_shared<const Schema>(schema));
-    if (tenant % 50 != 49) continue;
-    member.engine.adopt(std::make_shared<const Catalog>(catalog));
-    do {
-      together += member.work(1000);
-    } while (member.engine.dead_memory() > 0);
-  }
-  CHECK(together + member.finish() < 2 * alone);
-  const EngineStatus status = member.engine.status();
-  CHECK(std::ranges::count(status.indexes, size_t{10}, &IndexStatus::documents) == 200);
-}
-
 TEST_CASE("engine: beyond the limit of marks, the keys are scanned", "[search]") {
   Member member;
   member.define();
@@ -232,42 +206,16 @@ TEST_CASE("engine: the writers of a long list of vectors pay for their links", "
   member.define();
   for (int turn = 0; turn < 46; ++turn) {
     member.fill(100 * turn, 100 * turn + 100);
-    do {
-      Work slice(kStepsPerMs / 10);
-      member.engine.follow_writes(slice);
-    } while (member.engine.is_throttled(member.writer) || member.engine.status().marked_keys > 0);
+    Work none(0);
+    member.engine.follow_writes(none);
   }
   CHECK(member.status().documents == 4600);
-  CHECK(member.status().pending_vectors == Approx(4096).margin(100));
-}
-
-TEST_CASE("engine: only a heavy writer waits, until its index is current or gone", "[search]") {
-  Member member;
-  member.define();
-  member.fill(0, 100);
-  member.writer = WriterId{2};
-  member.fill(100, 102);
-  member.work(1000);
-  CHECK(member.engine.is_throttled(WriterId{1}));
-  CHECK_FALSE(member.engine.is_throttled(WriterId{2}));
-  SECTION("current") { member.finish(); }
-  SECTION("gone") { member.engine.adopt(std::make_shared<const Catalog>()); }
-  CHECK_FALSE(member.engine.has_throttled_writers());
-  CHECK(member.engine.status().marked_keys == 0);
-}
-
-TEST_CASE("engine: indexing catches up with writes that never wait", "[search]") {
-  fails_with("search: replication outruns indexing");
-  BacklogTotals totals;
-  Backlog backlog(totals);
-  int turns = 0;
-  do {
-    for (int i = 0; i < 3; ++i) backlog.push("key", kNoWriter);
-    for (size_t left = backlog.take_overdue() + 1; left > 0; --left)
-      backlog.pop({.steps = kStepsPerMs});
-  } while (backlog.size() > 0 && ++turns < 1000);
-  CHECK(turns < 200);
-  CHECK(totals.throttled.empty());
+  CHECK(member.status().pending_vectors <= 4200);
+  member.fill(5000, 5500);
+  CHECK(member.deferred < kStepsPerMs);
+  REQUIRE(member.engine.with_ready_index(*member.schema, [](const Index&) {}));
+  member.fill(6000, 6001);
+  CHECK(member.deferred >= kStepsPerMs);
 }
 
 }  // namespace

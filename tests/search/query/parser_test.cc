@@ -90,51 +90,10 @@ TEST_CASE("query parser: each kind of clause finds its documents", "[search]") {
   }
 }
 
-TEST_CASE("query parser: a word that splits is a phrase, but a tag stays whole", "[search]") {
-  QueryFixture f("SCHEMA t TEXT g TAG");
-  f.run({"HSET", "a", "t", "it’s “north—east”", "g", "north—east,cafe\u0301"});
-  f.run({"HSET", "b", "t", "east north cafe\u0301", "g", "north"});
-  f.options.params = {{"word", "north\u00A0east"}};
-  for (const char* text : {"north—east", "$word", "north—e*", "*rth—east", "*th—ea*", "w'n?rth—e*'",
-                           "%nort—east%", "it’s", "@g:{north—east}", "@g:{cafe\u0301}"}) {
-    INFO(text);
-    CHECK(f.keys(text) == "a");
-    CHECK(f.keys(std::string("-").append(text)) == "b");
-  }
-  CHECK(f.keys("«north» — east") == "a b");
-  CHECK(f.keys("caf\u00E9 | @g:{caf\u00E9}") == "b");
-  f.options.dialect = 1;
-  CHECK(f.keys("\"it’s north\"") == "a");
-}
-
-TEST_CASE("query parser: a Turkish I has two small letters, and a sigma has one", "[search]") {
-  QueryFixture f("LANGUAGE turkish STOPWORDS 1 της SCHEMA t TEXT NOSTEM");
-  f.run({"HSET", "a", "t", "IRMAK Intel ΟΔΟΣ"});
-  f.run({"HSET", "b", "t", "ırmak İzmir"});
-  CHECK(f.keys("ırmak") == "a b");
-  CHECK(f.keys("IRMAK") == "a b");
-  CHECK(f.keys("\"ırmak intel\" της οδος") == "a");
-  CHECK(f.keys("izmir -ızmir") == "b");
-}
-
-TEST_CASE("query parser: a value keeps its sign, and a parameter may be escaped", "[search]") {
-  QueryFixture f("SCHEMA t TEXT g TAG");
-  f.run({"HSET", "a", "g", "+49,x.y,cd", "t", R"(x\.y)"});
-  f.run({"HSET", "b", "g", R"(49,x\.y,c\d)"});
-  f.options.params = {{"dot", R"(x\.y)"}, {"path", R"(c\d)"}};
-  CHECK(f.keys("@g:{+49}") == "a");
-  CHECK(f.keys("@g:{$dot}") == "a b");
-  CHECK(f.keys("@g:{$path}") == "b");
-  CHECK(f.keys("-$dot") == "b");
-  CHECK_THAT(f.keys("@g:{''}"), Catch::Contains("INDEXEMPTY"));
-}
-
 TEST_CASE("query parser: options narrow a query", "[search]") {
   QuerySyntaxFixture f;
   f.options = {.verbatim = true};
   CHECK(f.keys("jump") == "b");
-  f.options = {.keeps_stop_words = true};
-  CHECK(f.keys("the owl").empty());
   f.options = {.in_fields = {"u"}};
   CHECK(f.keys("red") == "c");
   f.options = {.slop = 0, .in_order = true};
@@ -155,7 +114,6 @@ TEST_CASE("query parser: errors say what is wrong", "[search]") {
   CHECK(f.keys("red=>{$weight: -1}") == "Invalid value (-1) for `weight`");
   CHECK(f.keys("@at:[1 89 1 km]") == "Invalid GeoFilter lat/lon");
   CHECK(f.keys("*=>[KNN 1 @v $q AS n]") == "Property `n` already exists in schema");
-  CHECK_THAT(f.keys("-@t:''"), Catch::Contains("INDEXEMPTY"));
   CHECK_THAT(f.keys("ismissing(@n)"), Catch::Contains("INDEXMISSING"));
   CHECK_THAT(f.keys("*=>[KNN 1 @v $two]"), Catch::Contains("blob size (1)"));
 }
@@ -163,13 +121,9 @@ TEST_CASE("query parser: errors say what is wrong", "[search]") {
 TEST_CASE("query parser: a query beyond a limit fails", "[search]") {
   using F = QuerySyntaxFixture;
   F f;
-  const std::string deepest = F::times(kDepthMax, "(owl|") + "owl" + F::times(kDepthMax, ")");
+  const std::string deepest = F::times(kDepthMax, "(") + "owl" + F::times(kDepthMax, ")");
   CHECK(f.in_both_dialects(deepest) == "d");
   CHECK(f.in_both_dialects("-" + deepest) == "Query is too large: more than 128 levels of nesting");
-  CHECK(f.in_both_dialects(F::times(1000, "(") + "owl" + F::times(1000, "|@n:[7 7])")) == "c d");
-  CHECK(f.in_both_dialects(F::times(1000, "(") + "@n:[0 9]" + F::times(1000, "@n:[7 7])")) == "c");
-  CHECK_THAT(f.keys(F::times(1000, "(") + "owl" + F::times(1000, " x|y)")),
-             Catch::EndsWith("nesting"));
   CHECK_THAT(f.keys(F::times(10'000, "@t:")), Catch::EndsWith("nesting"));
   CHECK_THAT(f.keys("@t:\"" + F::times(kQueryNodesMax, "x ") + "\""), Catch::EndsWith("operators"));
   CHECK_THAT(f.keys("*=>[KNN 1000001 @v $q]"), Catch::EndsWith("neighbors"));

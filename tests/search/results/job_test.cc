@@ -179,15 +179,6 @@ TEST_CASE("results: a job amid writes and expiry answers for its last slice", "[
   }
 }
 
-TEST_CASE("results: a query's TIMEOUT overrides the setting", "[search]") {
-  const ResultsBench bench(0);
-  const auto timeout_ms = [&](const std::vector<std::string_view>& words) {
-    return parse_request(words, bench.data.index.shared_schema(), {.timeout_ms = 7})->timeout_ms;
-  };
-  CHECK(timeout_ms({"FT.SEARCH", "i", "*"}) == 7);
-  CHECK(timeout_ms({"FT.SEARCH", "i", "*", "TIMEOUT", "9"}) == 9);
-}
-
 TEST_CASE("results: a page reads only its own documents", "[search]") {
   ResultsBench bench(60);
   for (const char* line :

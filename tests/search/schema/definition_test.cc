@@ -73,11 +73,6 @@ TEST_CASE("definitions: a stored field may have the name of any keyword", "[sear
   }
 }
 
-TEST_CASE("definitions: tuning options leave the stored form as 0.5.0 reads it", "[search]") {
-  CHECK(encode_schema(*created("i NOHL NOOFFSETS NOFREQS NOFIELDS MAXTEXTFIELDS SCHEMA a TEXT")) ==
-        encode_schema(*created("i SCHEMA a TEXT")));
-}
-
 TEST_CASE("catalog: aliases go with their index, and damage is noticed", "[search]") {
   Catalog catalog;
   for (const std::string name : {"one", "two"}) {

@@ -15,8 +15,6 @@ TEST_CASE("analyzer: words end at blanks and punctuation, unless those are escap
   CHECK(words_of(R"(e\-mail new\ york a\\b end\)") == R"(e-mail|new york|a\b|end|)");
   CHECK(words_of("ÜBER Straße МИР") == "über|straße|мир|");
   CHECK(words_of("X\xFFY \xC3") == "x\xFFy|\xC3|");
-  CHECK(words_of("«Oui» — l’été\u00A0x\\—y…") == "oui|l|été|x|y|");
-  CHECK(words_of("CAFE\u0301 ΟΔΟΣ οδος") == "caf\u00E9|οδοσ|οδοσ|");
   CHECK(words_of("?!").empty());
 }
 

@@ -2,7 +2,6 @@
 #include "server/admin/declared/adoption.h"
 
 #include <algorithm>
-#include <array>
 #include <catch2/catch.hpp>
 #include <map>
 
@@ -11,10 +10,8 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
-#include "server/admin/declared/configured_users.h"
 #include "server/admin/declared/declaration.h"
 #include "server/admin/declared/differences.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/declared/password_rotation.h"
 #include "server/admin/map/map_config.h"
 #include "server/admin/map/map_settings.h"
@@ -61,8 +58,6 @@ class DeclaringCluster : public topology::testing::TestCluster {
     roll(flags);
   }
 
-  std::string release = "0.6.0";  // of the members that start from now on
-
   void put(const std::vector<topology::Setting>& settings) {
     for (const topology::Setting& setting : settings) map.put_setting(setting.name, setting.value);
   }
@@ -70,7 +65,7 @@ class DeclaringCluster : public topology::testing::TestCluster {
   void announce(uint16_t number, const Flags& flags) {
     flags_[number] = flags;
     topology::Member& member = *map.find(NodeNumber{number});
-    member.program = release;
+    member.program = "0.5.0";
     const topology::Declaration declaration = declaration_to_announce(settings_of(flags));
     if (const auto change = announce_declaration(map, member, declaration)) must(*change);
   }
@@ -92,25 +87,7 @@ class DeclaringCluster : public topology::testing::TestCluster {
     for (uint16_t number = 1; number <= 3; ++number) start(number, flags);
   }
 
-  void record(std::string_view name) {
-    if (const auto change = record_override(map, std::array{std::string(name)})) must(*change);
-  }
-
-  void cluster_config_set(const std::string& name, const std::string& wanted) {
-    record(name);
-    const std::vector<ConfigEntry> entries{{.name = name, .value = wanted}};
-    map.put_setting(kClusterConfigSetting, encode_fields(entries));
-    lead();
-  }
-
-  void lose(uint16_t number) {
-    set_state(NodeNumber{number}, MemberState::down);
-    depart(NodeNumber{number});
-    lead();
-  }
-
   void config_set(std::string_view name, const std::string& wanted) {
-    record(name);
     for (const auto& change : changes_to_set(map, *find_setting(name), NodeNumber{1}, wanted)) {
       must(change);
     }
@@ -146,9 +123,8 @@ class DeclaringCluster : public topology::testing::TestCluster {
 
 }  // namespace
 
-TEST_CASE("declared: a change needs a majority, and no member against it", "[server]") {
+TEST_CASE("declared: a change needs a majority, and no running member against it", "[server]") {
   fails_with("declared: a majority overrules a running member");
-  fails_with("declared: a death completes a rollout");
   const std::string name =
       GENERATE("repair-interval", "rebalance-rate", "heal-after", "forget-after");
   DeclaringCluster cluster(Flags{{name, "100"}});
@@ -157,9 +133,6 @@ TEST_CASE("declared: a change needs a majority, and no member against it", "[ser
   CHECK(cluster.value(name) == "100");
   CHECK(cluster.condition() == "pending");
   cluster.set_state(NodeNumber{3}, MemberState::down);
-  cluster.lead();
-  CHECK(cluster.value(name) == "100");
-  cluster.depart(NodeNumber{3});
   cluster.lead();
   CHECK(cluster.value(name) == "200");
   CHECK(cluster.condition() == "none");
@@ -282,135 +255,19 @@ TEST_CASE("declared: changed users are pending until a command sets them", "[ser
 
 TEST_CASE("declared: a change on all members ends an override by CLUSTER CONFIG", "[server]") {
   DeclaringCluster cluster(Flags{{"timeout", "10"}});
-  cluster.cluster_config_set("timeout", "20");
+  const std::vector<ConfigEntry> entries{{.name = "timeout", .value = "20"}};
+  cluster.map.put_setting(kClusterConfigSetting, encode_fields(entries));
   cluster.roll({{"timeout", "10"}});
   CHECK(cluster.condition() == "overridden");
-  cluster.roll({{"timeout", GENERATE("30", "0")}});
+  cluster.roll({{"timeout", "30"}});
   CHECK(config_entries(cluster.map).empty());
-}
-
-TEST_CASE("declared: a death undoes no command", "[server]") {
-  fails_with("declared: a command records no declarations");
-  DeclaringCluster cluster(Flags{{"timeout", "10"}, {"repair-interval", "10"}});
-  const Flags newer{{"timeout", "20"}, {"repair-interval", "20"}};
-  cluster.start(1, newer);
-  cluster.start(2, newer);
-  cluster.cluster_config_set("timeout", "30");
-  cluster.config_set("repair-interval", "30");
-  cluster.lose(3);
-  CHECK(config_entries(cluster.map).size() == 1);
-  CHECK(cluster.value("repair-interval") == "30");
-}
-
-TEST_CASE("declared: a rollout that a command has finished can be rolled back", "[server]") {
-  DeclaringCluster cluster(Flags{{"repair-interval", "10"}});
-  cluster.start(1, {{"repair-interval", "20"}});
-  cluster.config_set("repair-interval", "20");
-  cluster.roll({{"repair-interval", "20"}});
-  cluster.roll({{"repair-interval", "10"}});
-  CHECK(cluster.value("repair-interval") == "10");
-}
-
-TEST_CASE("declared: the commands of release 0.5.0 outlast the upgrade", "[server]") {
-  fails_with("declared: older overrides are not recorded");
-  DeclaringCluster cluster({}, Origin::older_release);
-  cluster.release = "0.5.0";
-  cluster.roll({{"repair-interval", "10"}});
-  cluster.cluster_config_set("timeout", "30");
-  cluster.config_set("repair-interval", "30");
-  // The default of `timeout` is announced ahead of the new release.
-  for (const char* release : {"0.5.0", "0.6.0"}) {
-    cluster.release = release;
-    cluster.start(1, {{"timeout", "0"}, {"repair-interval", "20"}});
-    cluster.start(2, {{"timeout", "0"}, {"repair-interval", "20"}});
-    cluster.start(3, {{"timeout", "0"}, {"repair-interval", "10"}});
-  }
-  cluster.lose(3);
-  CHECK(config_entries(cluster.map).size() == 1);
-  CHECK(cluster.value("repair-interval") == "30");
-}
-
-TEST_CASE("declared: a withdrawn value stays, and is reported until it is confirmed", "[server]") {
-  DeclaringCluster cluster(Flags{{"consistency", "one"}, {"replication-factor", "3"}});
-  cluster.start(1, {});
-  CHECK(describe_undeclared_values(cluster.map).empty());
-  cluster.roll({});
-  CHECK(cluster.value("consistency") == "ONE");
-  CHECK_THAT(describe_undeclared_values(cluster.map), Catch::Contains("with consistency ONE any"));
-  cluster.config_set("consistency", "ONE");
-  CHECK(describe_undeclared_values(cluster.map).empty());
-}
-
-TEST_CASE("declared: a withdrawn user is reported until it is confirmed", "[server]") {
-  fails_with("declared: configured users are not recorded");
-  DeclaringCluster cluster;
-  cluster.set_user("former on >a +get");
-  cluster.roll({{"user", "former on >a +get"}});
-  cluster.set_user("commanded on >b +get");
-  cluster.start(1, {});
-  CHECK(undeclared_users(cluster.map, {}).empty());
-  cluster.roll({});
-  REQUIRE(undeclared_users(cluster.map, {}) == std::vector<std::string_view>{"former"});
-  cluster.must(confirm_users(cluster.map, {}, std::array{std::string("former")}).value());
-  cluster.lead();
-  CHECK(undeclared_users(cluster.map, {}).empty());
-}
-
-TEST_CASE("declared: one member's password ends with that member, or by resetpass", "[server]") {
-  fails_with("declared: a dead member's password works");
-  DeclaringCluster cluster(Flags{{"requirepass", "usual"}});
-  cluster.set_user("default on >usual +@all");
-  cluster.start(3, {{"requirepass", "stray"}});
-  CHECK(describe_differing_passwords(cluster.map) ==
-        "requirepass differs (one value on node3; one value on node1, node2)");
-  cluster.set_state(NodeNumber{3}, MemberState::down);
-  CHECK_FALSE(cluster.accepts("stray"));
-  cluster.set_state(NodeNumber{3}, MemberState::up);
-  CHECK(cluster.accepts("stray"));
-  cluster.record(kPasswordSetting);
-  CHECK_FALSE(cluster.accepts("stray"));
-  cluster.start(3, {{"requirepass", "usual"}});
-  CHECK(describe_differing_passwords(cluster.map).empty());
-  cluster.start(3, {{"requirepass", "stray"}});
-  CHECK_FALSE(cluster.accepts("stray"));
-}
-
-TEST_CASE("declared: both passwords work once a majority has rolled back", "[server]") {
-  DeclaringCluster cluster(Flags{{"requirepass", "old"}});
-  cluster.set_user("default on >old +@all");
-  cluster.roll({{"requirepass", "new"}});
-  cluster.start(1, {{"requirepass", "old"}});
-  cluster.start(2, {{"requirepass", "old"}});
-  CHECK(cluster.accepts("old"));
-  CHECK(cluster.accepts("new"));
-}
-
-TEST_CASE("declared: a namesake inherits a rack, unless it declares a new one", "[server]") {
-  fails_with("declared: a namesake inherits no rack");
-  DeclaringCluster cluster(Flags{{"rack", "declared"}});
-  cluster.config_set("rack", "commanded");
-  cluster.set_state(NodeNumber{1}, MemberState::down);
-  const std::string rack = GENERATE("", "declared", "moved");
-  topology::Newcomer namesake = topology::testing::newcomer(4, rack);
-  namesake.name = "node1";
-  const NodeNumber number = cluster.must(topology::AddMember{.newcomer = namesake}).number;
-  cluster.start(4, {{"rack", rack}});
-  for (const auto& change : inherit_placement(cluster.map, *cluster.map.find(number))) {
-    cluster.must(change);
-  }
-  cluster.set_state(number, MemberState::up);
-  cluster.start(4, {{"rack", rack.empty() ? "declared" : rack}});
-  CHECK(value_in_map(cluster.map, *find_setting("rack"), number) ==
-        (rack == "moved" ? "moved" : "commanded"));
 }
 
 TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
   fails_with("declared: an upgrade applies old declarations");
   DeclaringCluster cluster({}, Origin::older_release);
   cluster.config_set("repair-interval", "7");
-  cluster.roll(
-      {{"repair-interval", "9"}, {"consistency", "one"}, {"rack", "east"}, {"auto-split", "no"}});
-  CHECK(cluster.value("consistency") == "unset");
+  cluster.roll({{"repair-interval", "9"}, {"rack", "east"}, {"auto-split", "no"}});
   CHECK(cluster.value("repair-interval") == "7");
   CHECK(cluster.value("rack").empty());
   CHECK(cluster.value("auto-split") == "no");
@@ -425,9 +282,6 @@ TEST_CASE("declared: a password that an older release ignored is a warning", "[s
   cluster.roll({{"requirepass", "ignored"}});
   CHECK_FALSE(cluster.accepts("ignored"));
   CHECK(cluster.condition() == "pending");
-  cluster.roll({{"requirepass", "next"}});
-  CHECK(cluster.accepts("next"));
-  CHECK_FALSE(cluster.accepts("old"));
 }
 
 TEST_CASE("declared: replicaof neither erases data nor undoes a promotion", "[server]") {

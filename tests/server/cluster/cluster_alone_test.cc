@@ -29,7 +29,7 @@ TEST_CASE("CLUSTER alone: every subcommand says that there is no cluster", "[ser
     CHECK(client.received() == kDisabled);
     ++asked;
   }
-  CHECK(asked == 39);
+  CHECK(asked == 38);
   for (const std::string_view word : {"READONLY", "READWRITE", "ASKING"}) {
     CHECK(client.ask({word}) == kDisabled);
   }

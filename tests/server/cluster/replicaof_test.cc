@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "store/link_marker.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/replica_source.h"
@@ -24,8 +23,8 @@ struct SourcePerNode {
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
   explicit FollowingMembers(uint16_t partitions = kPartitions,
-                            std::string_view source_kind = "-ERR", std::string_view release = {})
-      : ThreeMembers(0, partitions, release), kind_(source_kind) {
+                            std::string_view source_kind = "-ERR")
+      : ThreeMembers(0, partitions), kind_(source_kind) {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -501,36 +500,6 @@ TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[repl
   CHECK(outbox.batches() - changes < 50);
   CHECK(members.ask(0, {"MGET", "a", "b"}) == "*2\r\n$3\r\n301\r\n$3\r\n301\r\n");
   CHECK(members.shows(kHome, "master_not_taken:300\r"));
-}
-
-TEST_CASE("cluster replicaof: a failed command outlasts the holder", "[replica]") {
-  fails_with("roles: only the holder learns of a failed command");
-  FollowingMembers members(ThreeMembers::kPartitions, "-ERR", "0.6.0");
-  const std::string key = members.key_led_by(2);
-  members.copy(dump({{key, "text"}}));
-  ClientPause& pause = members.pause_holder();
-  members.write({"INCR", key});
-  members.await_stored();
-  Node& primary = members.machine(2).node();
-  store::Keyspace& keys = primary.storage().store().db(primary.shared_data()->database_of(key));
-  pause.end();
-  for (int ms = 0; store::link_marker_in(keys).position.number == kFirstOffset; ++ms) {
-    REQUIRE(ms < 1'000);
-    members.run(1);
-  }
-  members.kill(kHome);
-  members.await_resume();
-  members.say("+CONTINUE\r\n");
-  members.await_stream();
-  REQUIRE(members.shows(members.holder, "master_missing_data:a command that failed\r"));
-  CHECK(has(members.ask(members.holder, {"REPLICAOF", "NO", "ONE"}), "lacks data"));
-
-  const std::string file = dump({});
-  members.offer_snapshot(file.size());
-  members.say(file);
-  members.stream.clear();
-  members.await_stream();
-  CHECK(members.ask(members.holder, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
 }
 
 TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {

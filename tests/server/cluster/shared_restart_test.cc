@@ -10,7 +10,6 @@
 #include "cluster/data/replicator.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/routing/shared_data.h"
-#include "tests/fails_with.h"
 #include "tests/server/cluster/members.h"
 
 namespace quoris::server::shared_restart_test {
@@ -135,37 +134,6 @@ TEST_CASE("shared data: after a power cut only `always` is sure of the log's end
   cluster.kill();
   cluster.start();
   CHECK_FALSE(cluster.reported_loss());
-}
-
-TEST_CASE("shared data: under `always` a write that a power cut tears is no loss", "[server]") {
-  fails_with("loss: a torn write counts under appendfsync always");
-  Cluster cluster;
-  cluster.machine.set("appendfsync", "always");
-  cluster.start();
-  cluster.write(1);
-  cluster.crash();
-  sim::SimDisk& disk = cluster.machine.disk();
-  disk.put(log_file(disk), disk.content(log_file(disk)).value() + "half a frame");
-  cluster.start();
-  CHECK_FALSE(cluster.reported_loss());
-}
-
-TEST_CASE("shared data: under `always` a broken start neither adds nor hides a loss", "[server]") {
-  fails_with("loss: a broken start counts under appendfsync always");
-  for (const bool was_always : {true, false}) {
-    Cluster cluster;
-    cluster.machine.set("appendfsync", was_always ? "always" : "everysec");
-    cluster.start();
-    cluster.write(1);
-    cluster.crash();
-    cluster.machine.set("appendfsync", "always");
-    cluster.machine.disk().set_latency_us(5'000'000);  // the start's fsync doesn't finish
-    cluster.begin_life();
-    cluster.crash();
-    cluster.machine.disk().set_latency_us(0);
-    cluster.start();
-    CHECK(cluster.reported_loss() == !was_always);
-  }
 }
 
 TEST_CASE("shared data: without a log a killed node is not sure", "[server]") {

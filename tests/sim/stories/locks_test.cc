@@ -341,23 +341,6 @@ TEST_CASE("locks: a primary hands over after its vote", "[sim][stories]") {
   });
 }
 
-TEST_CASE("locks: a primary hands over after the outcome", "[sim][stories]") {
-  tell("transactions: a handover ignores a prepare record", [] {
-    ScriptedCluster cluster;
-    Connection& client = cluster.connect();
-    const Epoch epoch = cluster.partition_epoch("x").epoch;
-    const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
-    client.send(kIncrementXY);
-    cluster.await(apply);
-    cluster.world().machine(kPrimaryX).stop_cleanly();
-    cluster.run(150);
-    if (cluster.partition_epoch("x").epoch != epoch) return false;
-    cluster.release(apply);
-    cluster.run(150);
-    return cluster.partition_epoch("x").epoch > epoch && client.replies() == "1 1";
-  });
-}
-
 TEST_CASE("locks: a move waits for a vote, but not for ever", "[sim][stories]") {
   tell("transactions: a transfer ignores locks", [] {
     ScriptedCluster cluster;

@@ -300,26 +300,6 @@ TEST_CASE("spools: the merge pauses while its partition is handed over", "[sim][
   });
 }
 
-TEST_CASE("spools: background changes pause during a handover", "[sim][stories]") {
-  tell("member: background changes continue during a handover", [] {
-    constexpr PartitionIndex kFirst{0};
-    Followed site;
-    member::Replication& owner = *site.node(kSequencer).runtime().replication();
-    site.client.expect("SET b 1 PX 800", "OK");
-    site.cluster.run(300);
-    // The handover outlasts the key's TTL and the interval of PINGs.
-    member::installed_timing.transfer_pause_us = 5'000'000;
-    site.cluster.hold<data::Change>(kSequencer, kReplicas);
-    site.client.send("SET {b}2 1");
-    owner.note_disk(false);
-    site.cluster.run_until("the handover", [&] { return owner.is_handing_over(kFirst); });
-    const member::Position before = owner.position(kFirst);
-    site.cluster.run(1'200);
-    REQUIRE(owner.is_led_here(kFirst));
-    return owner.position(kFirst) == before;
-  });
-}
-
 TEST_CASE("spools: a stopping node waits for unmerged writes too", "[sim][stories]") {
   tell("spools: the final sync ignores unmerged writes", [] {
     Followed site(Setup{});

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/plan_costs.h"
@@ -47,7 +46,7 @@ void warn_of_memory(const ClusterMap& map, const std::vector<topology::ReplicaCo
     if (needed <= load->data_limit()) continue;
     warnings.push_back(
         fmt::format("the data will not fit: node '{}' would need about {} bytes, and its {} "
-                    "is {}; it would evict keys, or the moves would wait",
+                    "is {}; it would evict keys or refuse writes",
                     map.members[i].name, needed,
                     load->maxmemory != 0 ? "maxmemory" : "limit for data", load->data_limit()));
   }
@@ -72,9 +71,6 @@ std::vector<std::string> plan_warnings(const ClusterMap& map, const topology::Pl
   warn_of_memory(map, count_replicas(map, plan), details, warnings);
   warn_of_domain_loss(map, plan, warnings);
   for (const topology::Member& node : map.members) {
-    if (const std::string_view lack = closed_for(map, node.number); !lack.empty()) {
-      warnings.push_back(fmt::format("node '{}' lacks the {} for more replicas", node.name, lack));
-    }
     const std::string_view reason = topology::name_of(topology::degradation_of(map, node.number));
     if (reason.empty()) continue;
     warnings.push_back(fmt::format("node '{}' is degraded ({})", node.name, reason));

@@ -283,8 +283,6 @@ void handle_asking(NodeContext& context) {
 void handle_cluster_help(NodeContext& context) {
   if (clustered(context) == nullptr) return;
   static constexpr auto kLines = std::to_array<std::string_view>({
-      "ACKNOWLEDGE",
-      "    Ends the report of a possible loss of acknowledged writes.",
       "CANCEL",
       "    Cancels pending LEAVE, REMOVE, and changes of weights, racks or replication factor.",
       "CONFIG SET <name> <value> [<name> <value> ...]|UNSET <name> [<name> ...]|GET <pattern>",

@@ -34,7 +34,6 @@ void handle_cluster_slot_stats(NodeContext& context);
 // Answers an unsupported Redis Cluster subcommand with an error that names the alternative.
 void handle_cluster_not_ours(NodeContext& context);
 
-void handle_cluster_acknowledge(NodeContext& context);
 void handle_cluster_failover(NodeContext& context);
 void handle_cluster_join(NodeContext& context);
 void handle_cluster_leave(NodeContext& context);

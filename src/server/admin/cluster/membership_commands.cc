@@ -1,4 +1,4 @@
-// CLUSTER JOIN, LEAVE, REMOVE, ACKNOWLEDGE and FAILOVER: members, their loss, and the Raft leader.
+// CLUSTER JOIN, LEAVE, REMOVE and FAILOVER: changes of membership and of the Raft leader.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,7 +10,6 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
-#include "cluster/topology/losses.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster/change_costs.h"
@@ -195,13 +194,6 @@ void handle_cluster_remove(NodeContext& context) {
   }
   change_map(context, removal_steps(cluster->map(), number, is_forced),
              [&node, number](resp::ReplyWriter& reply) { reply_to_removal(node, number, reply); });
-}
-
-void handle_cluster_acknowledge(NodeContext& context) {
-  const member::Member* cluster = as_member(context);
-  if (cluster == nullptr) return;
-  change_map(context,
-             std::vector<ChangeStep>(loss_pages(cluster->map()), &topology::acknowledge_losses));
 }
 
 void handle_cluster_failover(NodeContext& context) {

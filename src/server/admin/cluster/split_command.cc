@@ -13,7 +13,6 @@
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/storage/room_meter.h"
 
 namespace quoris::server {
 namespace {
@@ -55,10 +54,6 @@ void handle_cluster_split(NodeContext& context) {
   if (!topology::is_growable(cluster->map())) {
     return context.reply().error(
         command::errors::change_refused(topology::split_obstacle(cluster->map(), false)));
-  }
-  if (const uint64_t bytes = split_shortage(context.node().storage); bytes > 0) {
-    return context.reply().error(command::errors::change_refused(fmt::format(
-        "this node lacks {} bytes of memory for the split; raise memory-limit", bytes)));
   }
   const auto wait = std::make_shared<SplitWait>(SplitWait{.node = context.node()});
   const auto begin = [wait](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {

@@ -18,7 +18,6 @@
 #include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/commands/config_commands.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_config.h"
 #include "server/admin/map/map_settings.h"
@@ -119,22 +118,18 @@ void replace_config_entries(NodeContext& context, const std::vector<std::string>
                             std::vector<ConfigEntry> added) {
   const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
   const ChangeStep step = replace_entries_step(names, std::move(added), is_too_large);
-  const ChangeStep record = [names](const topology::ClusterMap& map) {
-    return record_override(map, names);
-  };
   if (!context.may_block()) {
     constexpr int kRetries = 4;
-    propose_unattended(context.node(), record, kRetries);
     propose_unattended(context.node(), step, kRetries);
     return context.reply().ok();
   }
-  change_map(context, {record, step}, {},
-             [&node = context.node(), names, is_too_large](const ChangeDone& done) {
-               if (!*is_too_large) return await_settings(node, names, done);
-               // The client can't be unblocked from within its own command.
-               static_cast<void>(node.runtime.env().timers.schedule(
-                   0, [done] { done(std::string(kConfigTooLarge)); }));
-             });
+  change_map(
+      context, {step}, {}, [&node = context.node(), names, is_too_large](const ChangeDone& done) {
+        if (!*is_too_large) return await_settings(node, names, done);
+        // The client can't be unblocked from within its own command.
+        static_cast<void>(
+            node.runtime.env().timers.schedule(0, [done] { done(std::string(kConfigTooLarge)); }));
+      });
 }
 
 void set_cluster_config(NodeContext& context) {

@@ -120,11 +120,6 @@ void handle_config_set(NodeContext& context) {
   for (size_t i = 2; i < context.count(); i += 2) {
     changes.push_back({.name = context.argument(i), .value = context.argument(i + 1)});
   }
-  change_settings(context, changes);
-}
-
-void change_settings(NodeContext& context, std::span<const Settings::Change> changes) {
-  resp::ReplyWriter& reply = context.reply();
   if (set_in_map(context, changes)) return;
   Modules& node = context.node();
   const Settings::Change* const cluster_wide =

@@ -14,9 +14,7 @@
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
-#include "server/admin/declared/configured_users.h"
 #include "server/admin/declared/declaration.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/declared/password_rotation.h"
 #include "server/admin/map/map_config.h"
 #include "server/admin/map/map_settings.h"
@@ -56,26 +54,16 @@ class Adopter {
           {.member = &member, .values = std::move(declaration).value_or(Declaration())});
     }
     for (const Declarer& declarer : declarers_) {
-      // It may yet inherit a placement.
-      if (declarer.member->state == topology::MemberState::joining) continue;
       Adoption adoption = adopt_placement(declarer, adopted.has_value());
       if (!adoption.changes.empty()) return adoption;
     }
     if (!adopted) return record_upgrade();
     adopted_ = *std::move(adopted);
-    const bool keeps_records = topology::supports(map_, topology::Feature::safe_healing);
-    if (keeps_records) {
-      std::vector<MapChange> changes = record_older_overrides(map_, adopted_);
-      if (!changes.empty()) return {.changes = std::move(changes)};
-    }
-    for (const Setting& declared : distinct_declarations(map_)) {
+    for (const Setting& declared : distinct_declarations()) {
       Adoption adoption = adopt(declared);
       if (!adoption.changes.empty()) return adoption;
     }
-    if (!keeps_records) return {};
-    std::optional<MapChange> change = forget_abandoned_values(map_, adopted_);
-    if (!change) change = record_configured_users(map_, own_users_);
-    return change ? Adoption{.changes = {*std::move(change)}} : Adoption();
+    return {};
   }
 
  private:
@@ -83,6 +71,20 @@ class Adopter {
     const topology::Member* member = nullptr;
     Declaration values{};
   };
+
+  // Leaves out `rack`, `weight` and the settings of later releases.
+  [[nodiscard]] Declaration distinct_declarations() const {
+    Declaration distinct;
+    for (const Declarer& declarer : declarers_) {
+      for (const Setting& declared : declarer.values) {
+        if (std::ranges::count(distinct, declared) > 0) continue;
+        const SettingRow* const row = find_setting(declared.name);
+        if (row == nullptr || declared_kind(*row) == DeclaredKind::placement) continue;
+        distinct.push_back(declared);
+      }
+    }
+    return distinct;
+  }
 
   [[nodiscard]] Adoption adopt_placement(const Declarer& declarer, bool applies) const {
     const topology::Member& member = *declarer.member;
@@ -104,7 +106,7 @@ class Adopter {
   // Older releases ignored these declarations, and commands may have overridden them long ago.
   [[nodiscard]] Adoption record_upgrade() const {
     Adopted first;
-    for (const Setting& declared : distinct_declarations(map_)) {
+    for (const Setting& declared : distinct_declarations()) {
       const bool forbids_split = declared.name == topology::kAutoSplitSetting &&
                                  declared.value == "no" &&
                                  map_.find_setting(declared.name) == nullptr;
@@ -130,9 +132,8 @@ class Adopter {
       if (value == nullptr) continue;
       if (*value == declared.value) {
         ++count;
-      } else if (declarer.member->state == topology::MemberState::down
-                     ? !QUORIS_PLANTED("declared: a death completes a rollout")
-                     : !QUORIS_PLANTED("declared: a majority overrules a running member")) {
+      } else if (declarer.member->state != topology::MemberState::down &&
+                 !QUORIS_PLANTED("declared: a majority overrules a running member")) {
         return false;
       }
     }
@@ -149,12 +150,7 @@ class Adopter {
     std::optional<std::vector<MapChange>> changes = changes_for(row, declared);
     if (!changes) return {};
     Adopted next = adopted_;
-    if (kind == DeclaredKind::password) {
-      next.has_unapplied_password = false;
-      for (const Setting& last : adopted_.values) {
-        if (last.name == row.name) retire_password(next, last.value);
-      }
-    }
+    if (kind == DeclaredKind::password) retire_password(next);
     std::erase_if(next.values, [&row](const Setting& last) { return last.name == row.name; });
     next.values.push_back(declared);
     std::string setting = changes->empty() ? "" : declared.name;
@@ -185,8 +181,6 @@ class Adopter {
         break;
       case DeclaredKind::local:
         change = unset_config_entry(declared);
-        // An older release announced fewer settings, so this one may only seem new.
-        if (change && map_.find_setting(kOverridesRecordedSetting) == nullptr) return std::nullopt;
         break;
     }
     std::vector<MapChange> changes;
@@ -218,18 +212,21 @@ class Adopter {
   }
 
   [[nodiscard]] Adoption with_record(Adoption adoption, const Adopted& next) const {
-    std::optional<MapChange> record = topology::record_adopted(map_, next);
+    const std::string name(topology::kAdoptedSetting);
+    std::string encoded = encode_fields(next);
     // A change that can't be recorded would be repeated after every command.
-    if (!record) return {};
-    const auto& guard = std::get<topology::ReplaceSetting>(*record);
+    if (encoded.size() > topology::kSettingValueMax) return {};
+    const std::string* const present = map_.find_setting(name);
+    const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
     // A former leader's delayed proposal must not undo a command that followed the adoption.
     for (MapChange& change : adoption.changes) {
       const auto* const set = std::get_if<topology::SetSetting>(&change);
       if (set == nullptr) continue;
       change = topology::GuardedSetting{
-          .name = set->name, .value = set->value, .guard = guard.name, .seen = guard.seen};
+          .name = set->name, .value = set->value, .guard = name, .seen = seen};
     }
-    adoption.changes.push_back(*std::move(record));
+    adoption.changes.emplace_back(
+        topology::ReplaceSetting{.name = name, .seen = seen, .value = std::move(encoded)});
     return adoption;
   }
 

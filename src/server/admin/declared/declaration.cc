@@ -1,6 +1,5 @@
 #include "server/admin/declared/declaration.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -9,16 +8,14 @@
 #include "base/join_strings.h"
 #include "base/planted.h"
 #include "server/admin/cluster_wide/cluster_config.h"
-#include "server/admin/declared/configured_users.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/map/map_settings.h"
 #include "server/runtime/source_setting.h"
 
 namespace quoris::server {
 namespace {
 
-// The adopted values share one setting of the map with the retired passwords.
-constexpr size_t kLocalDeclarationBytesMax = topology::kSettingValueMax / 2;
+// Per member. A joining node gets the whole map in one message.
+constexpr size_t kLocalDeclarationBytesMax = 512;
 
 // An empty password or rack, and a weight or replication factor of 0, mean "not specified".
 std::optional<std::string> value_to_declare(const SettingRow& row, const Settings& settings) {
@@ -47,7 +44,7 @@ std::optional<std::string> value_to_declare(const SettingRow& row, const Setting
 
 DeclaredKind declared_kind(const SettingRow& row) {
   if (row.name == kPasswordSetting) return DeclaredKind::password;
-  if (row.name == kUserLinesSetting) return DeclaredKind::users;
+  if (row.name == "user") return DeclaredKind::users;
   if (row.name == kSourceSetting) return DeclaredKind::source;
   if (row.name == "rack" || row.name == "weight") return DeclaredKind::placement;
   return row.has(in_map) ? DeclaredKind::cluster_wide : DeclaredKind::local;
@@ -70,15 +67,11 @@ topology::Declaration full_declaration(const Settings& settings) {
 topology::Declaration declaration_to_announce(const Settings& settings) {
   topology::Declaration announced;
   size_t room = kLocalDeclarationBytesMax;
-  topology::Declaration all = full_declaration(settings);
-  std::stable_partition(all.begin(), all.end(), [](const topology::Setting& declared) {
-    return declared.value != default_value(*find_setting(declared.name));
-  });
-  for (topology::Setting& declared : all) {
+  for (topology::Setting& declared : full_declaration(settings)) {
     const SettingRow& row = *find_setting(declared.name);
     if (declared_kind(row) == DeclaredKind::local) {
-      const size_t bytes = encode_fields(declared).size();
-      if (bytes > room) continue;
+      const size_t bytes = declared.name.size() + declared.value.size();
+      if (bytes > room || declared.value == default_value(row)) continue;
       room -= bytes;
     }
     announced.push_back(std::move(declared));
@@ -92,8 +85,6 @@ std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, b
   for (topology::Setting& declared : declaration_to_announce(settings)) {
     const DeclaredKind kind = declared_kind(*find_setting(declared.name));
     if (kind == DeclaredKind::placement) continue;
-    if (kind == DeclaredKind::users)
-      found.push_back(first_configured_users(settings.values().users));
     if (kind == DeclaredKind::source && declared.value != kNoDeclaredSource) {
       if (has_data && !QUORIS_PLANTED("declared: replicaof erases the first member's data")) {
         continue;
@@ -105,29 +96,7 @@ std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, b
   }
   found.push_back(
       {.name = std::string(topology::kAdoptedSetting), .value = encode_fields(adopted)});
-  found.push_back({.name = std::string(kOverridesRecordedSetting), .value = "yes"});
   return found;
-}
-
-topology::Declaration distinct_declarations(const topology::ClusterMap& map) {
-  topology::Declaration distinct;
-  for (const topology::Member& member : map.members) {
-    std::optional<topology::Declaration> declaration = topology::declaration_of(map, member);
-    if (!declaration) continue;
-    for (topology::Setting& declared : *declaration) {
-      if (std::ranges::find(distinct, declared) != distinct.end()) continue;
-      const SettingRow* const row = find_setting(declared.name);
-      if (row == nullptr || declared_kind(*row) == DeclaredKind::placement) continue;
-      distinct.push_back(std::move(declared));
-    }
-  }
-  return distinct;
-}
-
-bool is_default_in_cluster(const SettingRow& row, std::string_view value) {
-  return value == (row.name == "replication-factor"
-                       ? std::to_string(topology::kReplicationFactorDefault)
-                       : default_value(row));
 }
 
 bool counts_for_adoption(const topology::Member& member) {

@@ -14,10 +14,6 @@
 namespace quoris::server {
 
 inline constexpr std::string_view kPasswordSetting = "requirepass";
-inline constexpr std::string_view kUserLinesSetting = "user";
-// Not a setting: a member announces it once CONFIG SET has changed its `requirepass`. The value is
-// a hash, or empty.
-inline constexpr std::string_view kChangedPassword = "changed-requirepass";
 inline constexpr std::string_view kNoDeclaredSource = "no one";
 
 enum class DeclaredKind : uint8_t {
@@ -35,19 +31,13 @@ enum class DeclaredKind : uint8_t {
 
 // REQUIRES of both: neither a map nor a command has changed the settings yet.
 [[nodiscard]] topology::Declaration full_declaration(const Settings& settings);
-// Leaves out local settings that would make the map too large, first those with their default.
+// Leaves out local settings that have their default, or would make the map too large.
 [[nodiscard]] topology::Declaration declaration_to_announce(const Settings& settings);
 
 // Returns the map settings with which a new cluster adopts its first member's declaration.
 // `has_data`: that member brings keys or functions, which `replicaof` would erase.
 [[nodiscard]] std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings,
                                                                    bool has_data);
-
-// Returns each value that some member declares, except for `rack`, `weight` and unknown settings.
-[[nodiscard]] topology::Declaration distinct_declarations(const topology::ClusterMap& map);
-
-// True if a new cluster has this value when no node declares the setting.
-[[nodiscard]] bool is_default_in_cluster(const SettingRow& row, std::string_view value);
 
 // False for a member that is down and departs: the cluster doesn't wait for its declaration.
 [[nodiscard]] bool counts_for_adoption(const topology::Member& member);

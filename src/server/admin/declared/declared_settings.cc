@@ -4,12 +4,10 @@
 #include <string_view>
 #include <utility>
 
-#include "access/password.h"
 #include "base/conditions/table.h"
 #include "base/join_strings.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "server/admin/declared/configured_users.h"
 #include "server/admin/declared/declaration.h"
 #include "server/admin/modules.h"
 
@@ -18,9 +16,7 @@ namespace quoris::server {
 DeclaredSettings::DeclaredSettings(Modules& node, member::Member& cluster)
     : runtime_(node.runtime),
       cluster_(cluster),
-      declaration_(full_declaration(node.runtime.settings())),
-      announced_(declaration_to_announce(node.runtime.settings())),
-      password_(node.runtime.values().requirepass) {}
+      declaration_(full_declaration(node.runtime.settings())) {}
 
 void DeclaredSettings::refresh() {
   const topology::ClusterMap& map = cluster_.map();
@@ -43,43 +39,10 @@ void DeclaredSettings::refresh() {
   runtime_.conditions().set(Condition::setting_pending, join_strings(pending, "; "));
   runtime_.conditions().set(Condition::setting_overridden, join_strings(overridden, "; "));
   differences_ = std::move(found);
-  report_absences();
-  if (differing_passwords_.empty())
-    passwords_differ_since_ns_ = runtime_.env().clock.monotonic_ns();
-  differing_passwords_ = describe_differing_passwords(map);
-}
-
-void DeclaredSettings::report_absences() {
-  RaisedConditions& conditions = runtime_.conditions();
-  conditions.set(Condition::setting_undeclared, describe_undeclared_values(cluster_.map()));
-  const auto users = undeclared_users(cluster_.map(), runtime_.values().users);
-  if (users.empty()) return conditions.clear(Condition::user_undeclared);
-  conditions.raise(
-      Condition::user_undeclared,
-      "users that were deleted from the configuration still exist: " + join_strings(users, ", "));
-}
-
-void DeclaredSettings::report_passwords() {
-  constexpr uint64_t kRotationNs = uint64_t{600} * kNsPerSecond;  // enough for a rolling restart
-  const bool is_overdue =
-      runtime_.env().clock.monotonic_ns() >= passwords_differ_since_ns_ + kRotationNs;
-  runtime_.conditions().set(Condition::password_changing, is_overdue ? "" : differing_passwords_);
-  runtime_.conditions().set(Condition::passwords_differ, is_overdue ? differing_passwords_ : "");
-}
-
-void DeclaredSettings::announce_changed_password() {
-  if (runtime_.values().requirepass == password_) return;
-  password_ = runtime_.values().requirepass;
-  topology::Declaration declaration = announced_;
-  declaration.push_back({.name = std::string(kChangedPassword),
-                         .value = password_.empty() ? "" : access::hash_password(password_)});
-  cluster_.set_declaration(declaration);
 }
 
 void DeclaredSettings::tick() {
   refresh();
-  announce_changed_password();
-  report_passwords();
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == decided_ || map.version != compared_ || !adoption_.changes.empty()) return;
   if (cluster_.leader() != cluster_.number() || runtime_.is_stopping()) return;

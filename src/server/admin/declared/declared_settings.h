@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
 #include <vector>
 
 #include "server/admin/declared/adoption.h"
@@ -30,19 +29,12 @@ class DeclaredSettings {
   void tick();
 
  private:
-  void report_absences();
-  void report_passwords();
-  void announce_changed_password();
   void propose(size_t step);
 
   Runtime& runtime_;
   member::Member& cluster_;
   const topology::Declaration declaration_;
-  const topology::Declaration announced_;
-  std::string password_;  // `requirepass`, as last announced
   std::vector<SettingDifference> differences_;
-  std::string differing_passwords_;
-  uint64_t passwords_differ_since_ns_ = 0;
   LogIndex compared_{0};
   LogIndex decided_{0};  // the last map in which no adoption was due
   Adoption adoption_;    // has changes while they are being proposed

@@ -3,11 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
-#include "base/join_strings.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "server/admin/declared/adoption.h"
@@ -126,57 +124,6 @@ std::vector<SettingDifference> find_differences(const ClusterMap& map, const top
     if (auto difference = finder.find(declared)) differences.push_back(*std::move(difference));
   }
   return differences;
-}
-
-std::string describe_undeclared_values(const ClusterMap& map) {
-  const std::optional<topology::Adopted> adopted = topology::adopted_in(map);
-  if (!adopted) return {};
-  topology::Declaration undeclared = adopted->values;
-  std::erase_if(undeclared, [&map](const Setting& last) {
-    const SettingRow* const row = find_setting(last.name);
-    return row == nullptr || declared_kind(*row) != DeclaredKind::cluster_wide ||
-           last.name == topology::kBootstrapExpectSetting ||
-           is_default_in_cluster(*row, last.value) ||
-           value_in_map(map, *row, topology::kNoNode) != last.value;
-  });
-  for (const topology::Member& member : map.members) {
-    if (!counts_for_adoption(member)) continue;
-    const auto declaration = topology::declaration_of(map, member);
-    if (!declaration) return {};
-    std::erase_if(undeclared, [&declaration](const Setting& last) {
-      return topology::declared_value(*declaration, last.name) != nullptr;
-    });
-    if (undeclared.empty()) return {};
-  }
-  std::vector<std::string> values;
-  values.reserve(undeclared.size());
-  for (const Setting& last : undeclared) {
-    values.push_back(fmt::format("{} {}", last.name, shown_word(last.value)));
-  }
-  return fmt::format("no node is configured with {} any more, but that stays in effect",
-                     join_strings(values, " or "));
-}
-
-std::string describe_differing_passwords(const ClusterMap& map) {
-  std::map<std::string, std::vector<std::string_view>> holders;
-  for (const topology::Member& member : map.members) {
-    const auto declaration = topology::declaration_of(map, member);
-    if (!declaration || !counts_for_adoption(member)) continue;
-    const std::string* password = topology::declared_value(*declaration, kChangedPassword);
-    if (password == nullptr) password = topology::declared_value(*declaration, kPasswordSetting);
-    holders[password != nullptr ? *password : std::string()].emplace_back(member.name);
-  }
-  if (holders.size() < 2) return {};
-  std::vector<std::string> groups;
-  groups.reserve(holders.size());
-  for (const auto& [password, names] : holders) {
-    groups.push_back(fmt::format("{} on {}", password.empty() ? "none" : "one value",
-                                 join_strings(names, ", ")));
-  }
-  // The smallest group comes first, because a long detail is cut off.
-  std::ranges::sort(groups, {},
-                    [](const std::string& group) { return std::pair(group.size(), group); });
-  return fmt::format("requirepass differs ({})", join_strings(groups, "; "));
 }
 
 }  // namespace quoris::server

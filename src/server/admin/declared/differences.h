@@ -1,4 +1,4 @@
-// The differences between the nodes' declarations and what is in force in their cluster. Pure.
+// The differences between a node's declaration and what is in force in its cluster. Pure.
 #pragma once
 
 #include <span>
@@ -20,12 +20,5 @@ struct SettingDifference {
 [[nodiscard]] std::vector<SettingDifference> find_differences(
     const topology::ClusterMap& map, const topology::Member& self,
     const topology::Declaration& declaration, std::span<const std::string> users);
-
-// Describes the adopted values, other than defaults, that are in force though no member declares
-// their setting any more. Empty if there are none.
-[[nodiscard]] std::string describe_undeclared_values(const topology::ClusterMap& map);
-
-// Groups the members by their `requirepass`. Empty if all have the same, or none has one.
-[[nodiscard]] std::string describe_differing_passwords(const topology::ClusterMap& map);
 
 }  // namespace quoris::server

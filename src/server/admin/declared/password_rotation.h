@@ -10,8 +10,8 @@
 
 namespace quoris::server {
 
-// Returns the new passwords that running members declare, which the default user accepts besides
-// its own. `own` is this node's declared password, which the map may lack yet, or empty.
+// Returns the new passwords that some members declare, which the default user accepts besides its
+// own. `own` is this node's declared password, which the map may lack yet, or empty.
 [[nodiscard]] std::vector<std::string> pending_passwords(const topology::ClusterMap& map,
                                                          const std::string& own);
 
@@ -24,7 +24,7 @@ namespace quoris::server {
                                                                   const topology::Adopted& adopted,
                                                                   const std::string& password);
 
-// Notes a former password, which no minority of the members can bring back.
-void retire_password(topology::Adopted& adopted, const std::string& password);
+// Notes that the adopted password is about to be replaced.
+void retire_password(topology::Adopted& adopted);
 
 }  // namespace quoris::server

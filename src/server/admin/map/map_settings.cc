@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,14 +10,12 @@
 
 #include "cluster/member/member.h"
 #include "cluster/topology/degraded.h"
-#include "cluster/topology/departures.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -49,7 +46,6 @@ std::string_view name_in_map(const SettingRow& row) {
 // Some defaults apply only to new clusters, which record them. Returns what older clusters use.
 std::optional<std::string> value_after_upgrade(const SettingRow& row) {
   if (row.name == topology::kSpreadReplicasSetting) return "no";
-  if (row.name == topology::kOnDataLossSetting) return std::string(topology::kContinueOnDataLoss);
   if (row.name == topology::kHealAfterSetting || row.name == topology::kForgetAfterSetting)
     return "0";
   return std::nullopt;
@@ -137,11 +133,7 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   size_t count = 0;
   for (const Settings::Change& change : changes) {
     const SettingRow* row = find_setting(change.name);
-    // Confirming the value that an upgrade has implied ends the notice loss-consent-off.
-    const bool confirms = row != nullptr && row->name == topology::kOnDataLossSetting &&
-                          changes.size() == 1 && cluster->map().find_setting(row->name) == nullptr;
-    if (row != nullptr && change.value == format_setting(*row, node.runtime.values()) && !confirms)
-      continue;
+    if (row != nullptr && change.value == format_setting(*row, node.runtime.values())) continue;
     ++count;
     if (row != nullptr && row->has(in_map)) shared = &change;
   }
@@ -170,14 +162,7 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   if (row.name == topology::kPrimaryRackSetting && !is_usable_rack(cluster.map(), *value)) {
     return refuse("no member is in that rack");
   }
-  if (row.name.starts_with("search-") && !cluster.supports(topology::Feature::query_settings)) {
-    return refuse("it needs release 0.6.0 or later on every node of the cluster");
-  }
-  std::vector<ChangeStep> steps = steps_to(row, cluster.number(), *value);
-  steps.insert(steps.begin(), [names = std::array{std::string(row.name)}](const ClusterMap& map) {
-    return record_override(map, names);
-  });
-  change_map(context, std::move(steps), {}, std::move(then));
+  change_map(context, steps_to(row, cluster.number(), *value), {}, std::move(then));
 }
 
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {

@@ -9,15 +9,11 @@
 
 #include "access/password.h"
 #include "access/user_lines.h"
-#include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "server/admin/cluster_wide/barrier.h"
-#include "server/admin/declared/configured_users.h"
-#include "server/admin/declared/declaration.h"
-#include "server/admin/declared/overrides.h"
 #include "server/admin/declared/password_rotation.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
@@ -79,14 +75,9 @@ access::RuleContext stored_line_context() {
   return {.commands = command_table(), .skips_unknown = true};
 }
 
-ChangeStep confirm_users_step(Modules& node, std::vector<std::string> names) {
-  return [&node, confirmed = std::move(names)](const ClusterMap& map) {
-    return confirm_users(map, node.runtime.values().users, confirmed);
-  };
-}
-
-bool resets_passwords(std::string_view rule) {
-  return equals_ignoring_case(rule, "resetpass") || equals_ignoring_case(rule, "reset");
+std::string_view name_in_user_line(std::string_view line) {
+  line.remove_prefix(std::string_view("user ").size());
+  return line.substr(0, line.find(' '));
 }
 
 // The rule `reset` leaves this flag behind, which has no effect here.
@@ -228,11 +219,6 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
       return draft->problem.empty() ? step(map) : std::nullopt;
     };
   };
-  if (name == User::kDefaultName && std::ranges::any_of(rules, &resets_passwords)) {
-    steps.push_back(unless_refused([](const ClusterMap& map) {
-      return record_override(map, std::array{std::string(kPasswordSetting)});
-    }));
-  }
   for (const User& user : own) {
     steps.push_back(unless_refused(set_to(setting_of_user(user.name()), access::line_of(user))));
   }
@@ -247,7 +233,6 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
     const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
     return topology::ReplaceSetting{.name = setting, .seen = seen, .value = draft->line};
   });
-  steps.push_back(unless_refused(confirm_users_step(node_, named)));
   // Skipped if the change was refused, or other nodes would lose their startup users.
   steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
   change_map(
@@ -293,7 +278,6 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
   for (const std::string& name : removed) {
     steps.push_back(set_to(setting_of_user(name), std::nullopt));
   }
-  steps.push_back(confirm_users_step(node_, std::move(named)));
   steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
   change_map(
       context, std::move(steps),
@@ -332,31 +316,17 @@ std::optional<topology::MapChange> change_default_user(const ClusterMap& map,
       .name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
 }
 
-std::string_view name_in_user_line(std::string_view line) {
-  line.remove_prefix(std::string_view("user ").size());
-  return line.substr(0, line.find(' '));
-}
-
-std::vector<StoredUser> stored_users(const ClusterMap& map) {
-  std::vector<StoredUser> users;
-  for (const Setting& setting : map.settings) {
-    if (!setting.name.starts_with(kUserSetting) || !setting.value.starts_with("user ")) continue;
-    users.push_back({.name = name_in_user_line(setting.value),
-                     .name_hash = std::string_view(setting.name).substr(kUserSetting.size()),
-                     .line = setting.value});
-  }
-  return users;
-}
-
 UserComparison compare_users(const ClusterMap& map, std::span<const std::string> lines) {
   if (!has_users(map)) return {};
-  std::map<std::string_view, std::string_view> stored;
-  for (const StoredUser& user : stored_users(map)) stored[user.name] = user.line;
+  std::map<std::string_view, const std::string*> stored;
+  for (const Setting& setting : map.settings) {
+    if (!setting.name.starts_with(kUserSetting) || !setting.value.starts_with("user ")) continue;
+    stored[name_in_user_line(setting.value)] = &setting.value;
+  }
   size_t differing = 0;
   for (const std::string& line : lines) {
     const auto found = stored.extract(name_in_user_line(line));
-    if (found.empty() ||
-        without_sanitize_flag(std::string(found.mapped())) != without_sanitize_flag(line)) {
+    if (found.empty() || without_sanitize_flag(*found.mapped()) != without_sanitize_flag(line)) {
       ++differing;
     }
   }

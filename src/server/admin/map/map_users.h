@@ -82,17 +82,6 @@ class MapUsers {
 [[nodiscard]] std::optional<topology::MapChange> change_default_user(
     const topology::ClusterMap& map, std::span<const std::string> rules);
 
-// The views point into the map.
-struct StoredUser {
-  std::string_view name{};
-  std::string_view name_hash{};
-  std::string_view line{};
-};
-
-[[nodiscard]] std::vector<StoredUser> stored_users(const topology::ClusterMap& map);
-
-[[nodiscard]] std::string_view name_in_user_line(std::string_view line);
-
 struct UserComparison {
   size_t differing = 0;   // given users that the map lacks, or has with other rules
   size_t undeclared = 0;  // other users in the map, apart from the default user

@@ -8,7 +8,6 @@
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
-#include "server/exec/search/search_calls.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/disk_backlog.h"
@@ -60,7 +59,6 @@ TableSizes table_sizes(Modules& node) {
   tables.add("export_bytes", node.exec.exports().memory());
   tables.add("subscriptions", node.exec.pubsub().size());
   tables.add("held_message_bytes", node.exec.pubsub().held_memory());
-  tables.add("search_waits", node.exec.search().waits().size());
   const search::EngineStatus indexing = node.storage.indexing().engine().status();
   tables.add("search_cursors", indexing.cursors);
   tables.add("search_marked_keys", indexing.marked_keys);

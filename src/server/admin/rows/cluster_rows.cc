@@ -322,14 +322,6 @@ constexpr CommandSpec since_7(CommandSpec row) {
 }
 
 constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
-    {.name = "ACKNOWLEDGE",
-     .arity = 2,
-     .flags = kChanges | noscript | no_multi,
-     .group = CommandGroup::cluster,
-     .since = "0.6.0",
-     .complexity = "O(N), N being the partitions; replies once the change is committed",
-     .summary = "Ends the report of a possible loss of acknowledged writes.",
-     .node_handler = &handle_cluster_acknowledge},
     not_ours("ADDSLOTS", -3, kSlotsArgument, "3.0.0"),
     not_ours("ADDSLOTSRANGE", -4, kSlotRangesArgument, "7.0.0"),
     bumpepoch(),

@@ -12,7 +12,6 @@ std::span<const std::span<const command::CommandSpec>> command_families() {
     std::vector<std::span<const command::CommandSpec>> all(data.begin(), data.end());
     all.push_back(search::definition_rows());
     all.push_back(search::query_rows());
-    all.push_back(search_config_rows());
     const auto node = {transaction_rows(), pubsub_rows(),     script_rows(),  function_rows(),
                        connection_rows(),  client_rows(),     acl_rows(),     server_rows(),
                        replica_rows(),     monitoring_rows(), cluster_rows(), quoris_rows(),

@@ -21,7 +21,6 @@ namespace quoris::server {
 [[nodiscard]] std::span<const command::CommandSpec> replica_rows();
 [[nodiscard]] std::span<const command::CommandSpec> monitoring_rows();
 [[nodiscard]] std::span<const command::CommandSpec> module_rows();
-[[nodiscard]] std::span<const command::CommandSpec> search_config_rows();
 [[nodiscard]] std::span<const command::CommandSpec> cluster_rows();
 [[nodiscard]] std::span<const command::CommandSpec> quoris_rows();
 // Commands that only nodes of a cluster have.

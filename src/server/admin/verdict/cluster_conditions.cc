@@ -8,7 +8,6 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
@@ -18,7 +17,6 @@
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
-#include "server/admin/verdict/loss_conditions.h"
 #include "server/admin/verdict/node_conditions.h"
 #include "server/routing/shared_data.h"
 
@@ -162,10 +160,6 @@ void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& ve
 
 void add_healing(const topology::ClusterMap& map, Verdict& verdict) {
   for (const topology::Member& member : map.members) {
-    if (!member.departs && is_excluded(map, member.number)) {
-      verdict.add(Condition::member_vacated,
-                  member.name + " gets no replicas until it has worked for `heal-after`");
-    }
     if (!is_vacated(map, member)) continue;
     verdict.add(Condition::member_vacated,
                 member.name + " is vacated, and blocks splits and FAILOVER while it is listed");
@@ -194,7 +188,6 @@ void add_cluster_conditions(Modules& node, Verdict& verdict) {
   PlanStatus shown = present_plan(node, view);
   if (node.map_watch->moves.unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
   add_members(node, view, shown, verdict);
-  add_loss_conditions(map, node.runtime.values(), verdict);
   add_availability(view, shown, verdict);
   add_redundancy(map, shown, verdict);
   add_plan(map, shown, verdict);

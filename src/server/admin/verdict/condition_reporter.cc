@@ -31,7 +31,6 @@ std::vector<ReportedCondition> conditions_for_peers(const RaisedConditions& foun
 
 void ConditionReporter::tick(Modules& node, uint64_t now_ns) {
   if (node.runtime.cluster() == nullptr) return;
-  node.runtime.edge().run_unmetered([&] { refill_.tick(node, now_ns / kNsPerMs); });
   const RaisedConditions found = node_conditions(node);
   node.runtime.cluster()->report_conditions(conditions_for_peers(found));
 

@@ -5,8 +5,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/admin/verdict/refill_watch.h"
-
 namespace quoris::server {
 
 struct Modules;
@@ -17,7 +15,6 @@ class ConditionReporter {
   void tick(Modules& node, uint64_t now_ns);
 
  private:
-  RefillWatch refill_;
   std::optional<uint64_t> advice_due_ns_;  // set while the node waits
 };
 

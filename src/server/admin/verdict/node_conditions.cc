@@ -14,7 +14,6 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/exec/min_replicas.h"
-#include "server/interop/followers/followers.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/indexing.h"
@@ -108,18 +107,12 @@ void find_limits(Modules& node, RaisedConditions& found) {
 }
 
 void find_index_faults(Indexing& indexing, RaisedConditions& found) {
-  constexpr size_t kShownNameBytesMax = 64;
-  if (const auto& name = indexing.withdrawn()) {
-    found.raise(Condition::index_change_withdrawn,
-                fmt::format("FT.ALTER of the search index {} was withdrawn for lack of memory",
-                            quote_for_display(name->substr(0, kShownNameBytesMax))));
-  }
   if (indexing.is_starting()) found.raise(Condition::indexes_loading);
   const search::EngineStatus status = indexing.engine().status();
-  if (status.is_catalog_damaged) found.raise(Condition::index_catalog_damaged);
   const auto failed =
       std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
   if (failed == status.indexes.end()) return;
+  constexpr size_t kShownNameBytesMax = 64;
   found.raise(Condition::index_failed,
               fmt::format("the search index {} does not fit into memory, so its queries fail",
                           quote_for_display(failed->name.substr(0, kShownNameBytesMax))));
@@ -160,13 +153,6 @@ void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
   found.raise(Condition::standby_has_subscribers,
               fmt::format("messages published at the source don't reach {} here",
                           counted(count, "subscriber")));
-}
-
-void find_older_standby(Modules& node, RaisedConditions& found) {
-  const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
-  if (!standby) return;
-  found.raise(Condition::follower_lacks_indexes,
-              fmt::format("the standby {} runs a release without search", standby->label()));
 }
 
 void find_source_faults(Modules& node, RaisedConditions& found) {
@@ -223,7 +209,6 @@ RaisedConditions node_conditions(Modules& node) {
     find_limits(node, found);
     find_index_faults(node.storage.indexing(), found);
     find_certificates(node, found);
-    if (node.followers != nullptr) find_older_standby(node, found);
     if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
   });
   return found;

@@ -38,10 +38,6 @@ class SearchCalls::Call final : public search::Host {
 
   search::Engine& engine() override { return calls_.storage_.indexing().engine(); }
 
-  [[nodiscard]] search::QuerySettings query_settings() const override {
-    return query_settings_of(calls_.runtime_.values());
-  }
-
   std::string refusal(const search::Schema& schema, search::KeyAccess use) override {
     if (QUORIS_PLANTED("search: a query ignores key patterns")) return {};
     return calls_.exec_.rights().prefix_refusal(
@@ -70,8 +66,6 @@ class SearchCalls::Call final : public search::Host {
     return session->last_command == nullptr || !session->last_command->has(command::traces);
   }
 
-  bool has_timed_out() override { return calls_.waits_.has_timed_out(caller_.address()); }
-
   search::Work& slice() override {
     if (!slice_) slice_ = calls_.storage_.indexing().begin_slice();
     return *slice_;
@@ -87,13 +81,6 @@ class SearchCalls::Call final : public search::Host {
   std::optional<search::Work> slice_;
   std::unique_ptr<search::PausedCommand> state_;
 };
-
-search::QuerySettings query_settings_of(const SettingValues& values) {
-  return {.dialect = values.search_default_dialect,
-          .timeout_ms = values.search_timeout_ms,
-          .search_results_max = values.search_max_search_results,
-          .aggregate_results_max = values.search_max_aggregate_results};
-}
 
 search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
                                       int64_t monotonic_ms) {

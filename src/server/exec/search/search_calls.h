@@ -13,7 +13,6 @@
 #include "command/table.h"
 #include "search/host.h"
 #include "server/connection/transaction.h"
-#include "server/exec/search/index_waits.h"
 
 namespace quoris::server {
 
@@ -23,11 +22,8 @@ class Exec;
 class Runtime;
 class Session;
 class Storage;
-struct SettingValues;
 
 inline constexpr std::string_view kSearchRefusalReason = "the query or its index does not fit";
-
-[[nodiscard]] search::QuerySettings query_settings_of(const SettingValues& values);
 
 // Users who may do everything share their cursors.
 [[nodiscard]] search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
@@ -56,8 +52,6 @@ class SearchCalls {
 
   [[nodiscard]] size_t paused() const { return paused_.size(); }
 
-  [[nodiscard]] IndexWaits& waits() { return waits_; }
-
  private:
   class Call;
 
@@ -77,7 +71,6 @@ class SearchCalls {
   Storage& storage_;
   Connections& connections_;
   Exec& exec_;
-  IndexWaits waits_{runtime_, storage_};
   std::map<SessionId, Paused> paused_;
   SessionId last_resumed_{};
 };

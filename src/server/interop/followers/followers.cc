@@ -2,7 +2,6 @@
 
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -70,15 +69,6 @@ std::vector<FollowerStatus> Followers::own() const {
     if (!follower.is_closing()) statuses.push_back(follower.status());
   }
   return statuses;
-}
-
-std::optional<FollowerStatus> Followers::lacking_indexes() const {
-  for (const auto& [id, follower] : followers_) {
-    if (follower.predates_search() && !storage_.indexing().engine().status().indexes.empty()) {
-      return follower.status();
-    }
-  }
-  return std::nullopt;
 }
 
 void Followers::report_tables(TableSizes& tables) const {

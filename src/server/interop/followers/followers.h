@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -36,9 +35,6 @@ class Followers {
 
   // Returns the followers of all nodes. Those of other nodes may be a tick old.
   [[nodiscard]] std::vector<FollowerStatus> list() const { return reports_.merged_with(own()); }
-
-  // Returns a standby of this node that can't hold the indexes, if there are any.
-  [[nodiscard]] std::optional<FollowerStatus> lacking_indexes() const;
 
   [[nodiscard]] FollowerStats& stats() { return stats_; }
 

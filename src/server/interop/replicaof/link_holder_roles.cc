@@ -17,9 +17,6 @@ void LinkHolder::advance_stage() {
   if (stage_ == Stage::opening && replayer_->is_idle() && stream_.is_idle()) open();
   if (stage_ == Stage::adopting && replayer_->is_idle()) stage_ = Stage::following;
   if (stage_ == Stage::reopening && replayer_->is_idle()) reopen();
-  // The reply has gone to an earlier holder, or was lost. Pending replies would name the cause.
-  if (memory_.missing_data.empty() && replayer_->has_failed_command() && replayer_->is_idle())
-    leave_out("a command that failed", "", true);
   // A withdrawal may commit late.
   if (stage_ == Stage::promoted && !source_.is_promoting) end_ = End::may_resume;
   if (!source_.is_promoting || end_ != End::none) return;

@@ -81,7 +81,6 @@ void LinkSequencer::restart_chains() {
 void LinkSequencer::Known::learn(PartitionIndex partition, const LinkPosition& acknowledged,
                                  LinkMarker marker) {
   if (marker.position < acknowledged) has_lost_writes = true;
-  if (marker.has_failure) failed_copy = std::max(failed_copy, marker.position.copy);
   LinkMarker& known = markers[raw(partition)];
   if (marker.position >= known.position) known = std::move(marker);
 }
@@ -111,7 +110,7 @@ member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended
   return [known = known_, partition, acknowledged = known_->markers[raw(partition)].position,
           ended = std::move(ended)](member::Outcome outcome, std::string&& reply) {
     if (outcome != member::Outcome::done) return ended(outcome, std::move(reply));
-    auto answer = store::decode_marked<LinkAnswer>(reply);
+    LinkAnswer answer = decode_fields<LinkAnswer>(reply).value_or(LinkAnswer());
     if (answer.verdict != LinkAnswer::Verdict::fenced) {
       known->learn(partition, acknowledged, std::move(answer.marker));
     }

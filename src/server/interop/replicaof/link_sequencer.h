@@ -66,9 +66,6 @@ class LinkSequencer final : public LinkHooks {
   // A partition no longer has what it acknowledged.
   [[nodiscard]] bool has_lost_writes() const { return known_->has_lost_writes; }
 
-  // Returns the newest full copy in which a marker records a failed command, or the default id.
-  [[nodiscard]] FullCopyId failed_copy() const { return known_->failed_copy; }
-
   [[nodiscard]] bool has_loading_partition() const;
   [[nodiscard]] LinkPosition lowest_position() const;
   [[nodiscard]] LinkPosition highest_position() const;
@@ -79,7 +76,6 @@ class LinkSequencer final : public LinkHooks {
   struct Known {
     std::vector<LinkMarker> markers;  // by partition
     bool has_lost_writes = false;
-    FullCopyId failed_copy{};
     size_t open_transactions = 0;
 
     // `acknowledged`: the partition's position when the request was sent.

@@ -12,7 +12,6 @@
 #include "server/exec/exec.h"
 #include "server/exec/flush_log.h"
 #include "server/exec/link_gate.h"
-#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
@@ -53,11 +52,7 @@ void LocalApplier::run(Session* session) {
   const DbIndex selected = session->db;
   session->last_active_ms = parts_.runtime.now_ms();
   session->set_in_exec(true);  // so that no command blocks
-  constexpr std::string_view kWriterName = "source";
-  Indexing& indexing = parts_.storage.indexing();
-  const Indexing::RemoteWriter writer(indexing, kWriterName);
-  while (has_work() && exec.dispatcher().clock_ns() < until_ns &&
-         !indexing.is_throttled(kWriterName)) {
+  while (has_work() && exec.dispatcher().clock_ns() < until_ns) {
     if (reader_.commands().empty()) {
       piece_ = stream_.take();
       reader_.feed(piece_, kNoRequestLimits);

@@ -53,11 +53,6 @@ class Replayer {
 
   [[nodiscard]] bool has_lost_writes() const { return sequencer_ && sequencer_->has_lost_writes(); }
 
-  // Returns true if a partition has recorded a failed command since the current full copy began.
-  [[nodiscard]] bool has_failed_command() const {
-    return sequencer_ && is_streaming_ && sequencer_->failed_copy() == copy_;
-  }
-
   [[nodiscard]] const std::string& problem() const {
     return local_ ? local_->problem() : applier_.problem();
   }

@@ -131,8 +131,7 @@ void SearchRun::parse() {
                       : node_.exec.rights().prefix_refusal(session_, *queued.command, query.words,
                                                            (*schema)->prefixes, access::reads_key);
     if (query.error.empty()) {
-      auto request = search::parse_request(query.words, *std::move(schema),
-                                           query_settings_of(node_.runtime.values()));
+      auto request = search::parse_request(query.words, *std::move(schema));
       if (request) {
         query.request = *std::move(request);
       } else {
@@ -219,8 +218,7 @@ void SearchRun::begin_stage(Stage stage) {
       query.statistics = search::encode_statistics(sum);
     }
     asked_.push_back(i);
-    part_.queries.push_back({.words = search::words_for_parts(query.request, query.words),
-                             .statistics = query.statistics});
+    part_.queries.push_back({.words = query.words, .statistics = query.statistics});
   }
   pending_.resize(asked_.empty() ? 1 : part_.partition_count);
   for (size_t i = 0; i < pending_.size(); ++i) pending_[i] = static_cast<PartitionIndex>(i);

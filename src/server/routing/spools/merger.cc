@@ -43,10 +43,11 @@ store::MergeState SpoolMerger::read_state() {
   return {records(), storage_.journal().map_generation(), runtime_.partitions()};
 }
 
+// The next primary may miss a merge made during the handover, and this node would need a resync.
 bool SpoolMerger::may_merge() {
   LocalJournal& journal = storage_.journal();
   return journal.map_generation() != 0 && journal.is_owner() &&
-         (runtime_.replication()->may_maintain(kMergingPartition) ||
+         (!runtime_.replication()->is_handing_over(kMergingPartition) ||
           QUORIS_PLANTED("spools: the merge continues during a handover")) &&
          runtime_.gate().allows(GateAction::maintain) &&
          journal.status().header.generation == journal.map_generation();

@@ -61,7 +61,7 @@ void SpoolService::sweep(bool is_thorough) {
   if (!runtime_.gate().allows(GateAction::maintain)) return;
   std::vector<PartitionIndex> led;
   for (uint16_t i = 0; i < runtime_.partitions(); ++i) {
-    if (runtime_.replication()->may_maintain(PartitionIndex{i})) led.push_back(PartitionIndex{i});
+    if (runtime_.replication()->is_led_here(PartitionIndex{i})) led.push_back(PartitionIndex{i});
   }
   store::Spools& spools = storage_.journal().spools();
   spools.sweep(led, is_thorough, runtime_.data_time_ms());

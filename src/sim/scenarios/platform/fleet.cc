@@ -76,7 +76,7 @@ void Fleet::give_new_name(const Machine& machine) {
 }
 
 void Fleet::launch(Machine& machine) {
-  note_harmless(machine, "launches it as " + flags(machine).name);
+  note(machine, "launches it as " + flags(machine).name);
   members_.push_back(&machine);
   machine.deploy();
 }
@@ -89,21 +89,7 @@ void Fleet::release(Machine& machine) {
 }
 
 void Fleet::note(Machine& machine, std::string_view event) {
-  note_faults_until(world_.now_us());
-  note_harmless(machine, event);
-}
-
-void Fleet::note_faults_until(uint64_t time_us) {
-  last_fault_us_ = std::max(last_fault_us_, time_us);
-  last_event_us_ = std::max(last_event_us_, time_us);
-}
-
-uint64_t Fleet::last_fault_us() const {
-  return are_disks_limited_ ? world_.now_us() : last_fault_us_;
-}
-
-void Fleet::note_harmless(Machine& machine, std::string_view event) {
-  last_event_us_ = std::max(last_event_us_, world_.now_us());
+  last_event_us_ = world_.now_us();
   const std::string line = fmt::format("the platform {}", event);
   for (Observer* observer : world_.observers()) {
     observer->on_node_log(machine, LogLevel::notice, line);

@@ -43,25 +43,10 @@ class Fleet {
   // Ends its process, and erases its disk.
   void release(Machine& machine);
 
-  // Logs a fault that the platform causes on a machine.
+  // Logs what the platform does to a machine. Each such event counts as a new fault.
   void note(Machine& machine, std::string_view event);
-  // Logs an event that must do no harm, such as a start.
-  void note_harmless(Machine& machine, std::string_view event);
-  // Random faults go on until then.
-  void note_faults_until(uint64_t time_us);
 
-  // A nearly full disk may fail at any moment, so it counts as a new fault for as long as it lasts.
-  void set_disks_limited(bool are_limited) { are_disks_limited_ = are_limited; }
-
-  // Records a random fault that may have cost a node the end of its log.
-  void note_risked_log() { has_risked_logs_ = true; }
-
-  [[nodiscard]] bool has_risked_logs() const { return has_risked_logs_; }
-
-  // Both may be in the future.
   [[nodiscard]] uint64_t last_event_us() const { return last_event_us_; }
-
-  [[nodiscard]] uint64_t last_fault_us() const;
 
  private:
   void apply_flags(const Machine& machine, const server::Settings& settings,
@@ -73,9 +58,6 @@ class Fleet {
   std::deque<Machine*> unused_;
   size_t names_ = 0;
   uint64_t last_event_us_ = 0;
-  uint64_t last_fault_us_ = 0;
-  bool are_disks_limited_ = false;
-  bool has_risked_logs_ = false;
 };
 
 // Returns why /health/ready fails on the machine, or an empty string.

@@ -25,11 +25,9 @@ std::string probe_error(std::string_view request, const Reply& reply) {
 
 }  // namespace
 
-FleetClients::FleetClients(World& world, Fleet& fleet, Losses& losses, Report complain,
-                           FleetClients* source)
+FleetClients::FleetClients(World& world, Fleet& fleet, Report complain, FleetClients* source)
     : world_(world),
       fleet_(fleet),
-      losses_(losses),
       complain_(std::move(complain)),
       source_(source),
       rng_(world.rng_for("clients of the fleet")),
@@ -98,7 +96,6 @@ void FleetClients::ask_all(const Request& request, const Report& done) {
     std::string error;
   };
 
-  if (fleet_.running().empty()) return done("no member runs");
   const auto progress = std::make_shared<Progress>();  // shared by the callbacks of all requests
   const Report count = [progress, done](const std::string& error) {
     if (!error.empty()) progress->error = error;
@@ -155,9 +152,6 @@ std::string FleetClients::fault_in(size_t list, const Reply& reply, uint64_t due
     const size_t count = present.count(std::to_string(value));
     const bool is_due = pushed.outcome == Outcome::ok && pushed.ended_us < due_us;
     if (count == 0 ? !is_due : count == 1 && pushed.outcome != Outcome::refused) continue;
-    // The platform alone must lose nothing. Random power cuts may.
-    if (count == 0 && fleet_.has_risked_logs() && losses_.excuses(keys_[list], pushed.ended_us))
-      continue;
     return fmt::format("node {} has value {} of {} {} times; its push ended at {} us: {}",
                        reply.node + 1, value, keys_[list], count, pushed.ended_us,
                        name_of(pushed.outcome));

@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/platform/fleet.h"
 
@@ -24,7 +23,7 @@ class FleetClients {
 
   // `complain` is called for each read that lacks an acknowledged value, or has a wrong one.
   // `source` is null unless the fleet is a standby.
-  FleetClients(World& world, Fleet& fleet, Losses& losses, Report complain, FleetClients* source);
+  FleetClients(World& world, Fleet& fleet, Report complain, FleetClients* source);
 
   // Keeps writing through random ready members, as behind a load balancer.
   void start();
@@ -33,12 +32,10 @@ class FleetClients {
   void fill_cache();
 
   // Reads or writes a key of each partition through every running member. `done` gets one of the
-  // errors, or an empty string.
+  // errors, or an empty string. REQUIRES: a member runs.
   void probe(Access access, const Report& done);
 
   [[nodiscard]] size_t acknowledged() const;
-
-  [[nodiscard]] const std::vector<std::string>& keys() const { return keys_; }
 
  private:
   struct Push {
@@ -59,7 +56,6 @@ class FleetClients {
 
   World& world_;
   Fleet& fleet_;
-  Losses& losses_;
   Report complain_;
   FleetClients* source_;
   SimRng rng_;

@@ -5,9 +5,6 @@
 #include <algorithm>
 
 #include "base/fault_point.h"
-#include "cluster/topology/departures.h"
-#include "cluster/topology/healing.h"
-#include "sim/cluster_looks.h"
 #include "sim/scenarios/platform/volumes.h"
 
 namespace quoris::sim {
@@ -20,12 +17,11 @@ constexpr uint64_t kHeldFaultUs = GreenChecker::kSteadyUs + 3 * kUsPerSecond;
 }  // namespace
 
 Platform::Platform(World& world, Fleet& fleet, FleetClients& clients, const GreenChecker& green,
-                   FleetFaults& faults, StepQueue& steps)
+                   StepQueue& steps)
     : world_(world),
       fleet_(fleet),
       clients_(clients),
       green_(green),
-      faults_(faults),
       steps_(steps),
       rng_(world.rng_for("platform")) {}
 
@@ -55,8 +51,7 @@ void Platform::reconfigure() {
   const int64_t before = machines.front()->node()->runtime().values().heal_after_s;
   fleet_.declare("heal-after", std::to_string(before + 1));
   for (Machine* machine : machines) {
-    // A random fault may get the last member vacated, and then its value no longer counts.
-    if (machine == machines.back() && !faults_.is_active()) {
+    if (machine == machines.back()) {
       steps_.sleep(kHeldFaultUs);
       await_heal_after(before);
     }
@@ -83,72 +78,9 @@ void Platform::surge() {
   }
 }
 
-void Platform::grow() {
-  if (std::exchange(has_grown_, true)) return restart();  // there are no machines for more
-  launch_successor(*fleet_.members().front(), false);
-}
-
 // --- accidents -----------------------------------------------------------------------------------
 
-void Platform::restore() {
-  Machine* const machine = draw_member_to_rejoin();
-  if (machine == nullptr) return destroy();  // the successor can rejoin
-  faults_.spare_logs();
-  // Such a snapshot looks like a restart, unless the other members are there to contradict it.
-  const bool is_trusted =
-      machine->node()->runtime().values().appendfsync == server::AppendFsync::always;
-  if (is_trusted) faults_.end_burst();
-  fleet_.note_harmless(*machine, "takes a snapshot of its volume");
-  steps_.sleep(rng_.between(kUsPerSecond, kHeldFaultUs));
-  if (rng_.chance(400)) {
-    stop(*machine);
-    start_again(*machine);
-  }
-  stop(*machine);
-  steps_.then(
-      [this, machine, snapshot = snapshot_volume(*machine), node = machine->control()->number()] {
-        fleet_.note(*machine, "restores the snapshot");
-        roll_back_volume(*machine, snapshot, rng_);
-        machine->expect_rejoin();
-        note_restored(*machine, node);
-      });
-  Machine* const absent = shuffled_members().front();
-  if (absent == machine || is_trusted) return start_again(*machine);
-  rejoining_.insert(absent->index());  // it may be forgotten meanwhile
-  kill(*absent);
-  start(*machine);
-  steps_.sleep(rng_.below(kHeldFaultUs));
-  start_again(*absent);
-}
-
-void Platform::cause_crash_loop() {
-  const std::vector<NodeNumber>& holders = newest_map(world_)->partitions.front().replicas;
-  Machine* const machine = machine_of(world_, holders[rng_.below(holders.size())]);
-  rejoining_.insert(machine->index());  // it may be forgotten meanwhile
-  const World::Options& options = world_.options();
-  const server::SettingValues& values = machine->node()->runtime().values();
-  const bool must_heal = fleet_.members().size() > options.replication_factor &&
-                         options.racks.empty() && values.maxmemory == 0 && values.memory_limit == 0;
-  crash_again(*machine, machine->control()->number(), must_heal ? 25 : 3, must_heal);
-}
-
-// The member is never down for the shortest `heal-after` at a stretch.
-void Platform::crash_again(Machine& machine, NodeNumber node, size_t crashes_left, bool must_heal) {
-  kill(machine);
-  steps_.sleep(rng_.between(4'000, 5'000) * kUsPerMs);
-  start(machine);
-  steps_.sleep(rng_.between(200, 2'000) * kUsPerMs);
-  steps_.await([this, &machine, node, crashes_left, must_heal] {
-    const topology::ClusterMap* const map = newest_map(world_);
-    if (map != nullptr && !topology::holds_replicas(*map, node)) return std::string();
-    if (crashes_left == 0) return must_heal ? machine.name() + " is never replaced" : std::string();
-    crash_again(machine, node, crashes_left - 1, must_heal);
-    return std::string();
-  });
-}
-
 void Platform::clone() {
-  faults_.end_burst();  // a copy may take the place of any original that restarts
   std::vector<Machine*> originals = shuffled_members();
   if (rng_.chance(300)) originals.resize(1);
   const bool announces_host = rng_.chance(500);
@@ -161,14 +93,8 @@ void Platform::clone() {
   }
   steps_.sleep(kUsPerSecond);
   Machine* const stopped = rng_.chance(400) ? originals.front() : nullptr;
-  if (stopped != nullptr) {
-    stop(*stopped);
-    steps_.then([this, copy = copies.front(), node = stopped->control()->number()] {
-      note_restored(*copy, node);
-    });
-  }
+  if (stopped != nullptr) stop(*stopped);
   for (Machine* copy : copies) {
-    if (stopped == nullptr || copy != copies.front()) copy->hide();
     steps_.then([this, copy] {
       fleet_.note(*copy, "starts the copy");
       copy->deploy();
@@ -188,7 +114,6 @@ void Platform::fill_disks() {
   constexpr uint64_t kFreeBytes = uint64_t{24} << 20;
   std::vector<Machine*> machines = shuffled_members();
   if (rng_.chance(500)) machines.resize(rng_.between(1, 2));
-  fleet_.set_disks_limited(true);
   // A node keeps a reserve only on a finite disk, so it first gets the time to make one.
   for (const uint64_t free_bytes : {kFreeBytes, rng_.below(2) * 4'096}) {
     steps_.then([this, machines, free_bytes] {
@@ -202,7 +127,6 @@ void Platform::fill_disks() {
   await_service(FleetClients::Access::read);
   if (machines.size() == 1) await_service(FleetClients::Access::write);
   hold_fault(GreenChecker::kSteadyUs, [this, machines] {
-    fleet_.set_disks_limited(false);
     for (Machine* machine : machines) {
       fleet_.note(*machine, "enlarges its disk");
       machine->disk().set_capacity(SimDisk::kUnlimited);
@@ -213,7 +137,6 @@ void Platform::fill_disks() {
 void Platform::damage_files() {
   Machine* const machine = draw_member_to_rejoin();
   if (machine == nullptr) return destroy();  // the successor can rejoin
-  faults_.spare_logs();
   machine->expect_rejoin();
   if (rng_.chance(250)) {
     fleet_.note(*machine, delete_from_volume(*machine, rng_));
@@ -291,17 +214,15 @@ void Platform::stop(Machine& machine) {
     machine.keep_down();
     if (rng_.chance(500)) {
       fleet_.note(machine, "stops it");
-      machine.resume();
       machine.stop_cleanly();
     } else if (rng_.chance(500)) {
-      kill(machine);
+      fleet_.note(machine, "kills it");
+      machine.kill();
     } else {
       fleet_.note(machine, "cuts its power");
       machine.cut_power();
       steps_.sleep(1);
-      steps_.then([&machine] {
-        if (machine.state() == Machine::State::off) machine.power_on();
-      });
+      steps_.then([&machine] { machine.power_on(); });
     }
   });
   steps_.await([&machine] {
@@ -310,32 +231,15 @@ void Platform::stop(Machine& machine) {
   if (rng_.chance(400)) steps_.sleep(rng_.below(3 * kUsPerSecond));
 }
 
-void Platform::kill(Machine& machine) {
+void Platform::start_again(Machine& machine) {
   steps_.then([this, &machine] {
-    fleet_.note(machine, "kills it");
-    machine.keep_down();
-    machine.kill();
-  });
-}
-
-void Platform::start(Machine& machine) {
-  steps_.then([this, &machine] {
-    fleet_.note_harmless(machine, "starts it");
+    fleet_.note(machine, "starts it");
     machine.let_start();
   });
-}
-
-void Platform::start_again(Machine& machine) {
-  start(machine);
   await_ready(machine);
 }
 
-void Platform::note_restored(Machine& machine, NodeNumber node) {
-  for (Observer* observer : world_.observers()) observer->on_restored(machine, node);
-}
-
 void Platform::release(Machine& machine) {
-  faults_.spare_logs();
   steps_.then([this, &machine] {
     rejoining_.erase(machine.index());
     fleet_.release(machine);
@@ -354,7 +258,6 @@ void Platform::launch_successor(Machine& old, bool keeps_name) {
 void Platform::await_heal_after(int64_t seconds) {
   steps_.await([this, seconds] {
     for (Machine* machine : fleet_.running()) {
-      if (machine->node() == nullptr) return machine->name() + " fails to start";
       const int64_t value = machine->node()->runtime().values().heal_after_s;
       if (value == seconds) continue;
       return fmt::format("{} has heal-after {} instead of {}", machine->name(), value, seconds);
@@ -403,10 +306,8 @@ Machine* Platform::draw_member_to_rejoin() {
   return nullptr;
 }
 
-bool Platform::accept_exit(const Machine& machine, ProcessEvent event) {
-  // Random faults stop processes, fail starts, and get members forgotten.
-  if (faults_.is_active() && event == ProcessEvent::gave_up) rejoining_.insert(machine.index());
-  return faults_.is_active() || machine.is_kept_down() || rejoining_.contains(machine.index()) ||
+bool Platform::may_exit(const Machine& machine) const {
+  return machine.is_kept_down() || rejoining_.contains(machine.index()) ||
          std::ranges::count(fleet_.members(), &machine) == 0;
 }
 

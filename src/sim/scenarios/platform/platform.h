@@ -8,7 +8,6 @@
 #include <functional>
 #include <set>
 
-#include "sim/scenarios/platform/fleet_faults.h"
 #include "sim/scenarios/platform/green_checker.h"
 #include "sim/scenarios/platform/step_queue.h"
 
@@ -17,7 +16,7 @@ namespace quoris::sim {
 class Platform {
  public:
   Platform(World& world, Fleet& fleet, FleetClients& clients, const GreenChecker& green,
-           FleetFaults& faults, StepQueue& steps);
+           StepQueue& steps);
 
   // Restarts each member in turn. Some volumes move to another machine.
   void restart();
@@ -27,12 +26,6 @@ class Platform {
   void replace();
   // Launches each empty member first, and deletes an old one when the new one is ready.
   void surge();
-  // Adds a member for good, which may split the cluster.
-  void grow();
-  // Rolls a member's volume back to a snapshot, perhaps while another member is down.
-  void restore();
-  // Kills a member soon after each start. If the others have room, they must take its replicas.
-  void cause_crash_loop();
   // Runs copies of the volumes beside the members, one of which may be stopped.
   void clone();
   // Fills some or all disks, demands reads, and enlarges the disks.
@@ -48,19 +41,13 @@ class Platform {
   void await_service(FleetClients::Access access);
 
   // Returns true if the machine's process has a reason to exit.
-  [[nodiscard]] bool accept_exit(const Machine& machine, ProcessEvent event);
-
-  [[nodiscard]] bool has_grown() const { return has_grown_; }
+  [[nodiscard]] bool may_exit(const Machine& machine) const;
 
  private:
   [[nodiscard]] std::vector<Machine*> shuffled_members();
   // Returns null if every member may have used up its one rejoin of the hour.
   [[nodiscard]] Machine* draw_member_to_rejoin();
   void stop(Machine& machine);
-  void kill(Machine& machine);
-  void start(Machine& machine);
-  void crash_again(Machine& machine, NodeNumber node, size_t crashes_left, bool must_heal);
-  void note_restored(Machine& machine, NodeNumber node);
   void start_again(Machine& machine);
   void release(Machine& machine);
   void launch_successor(Machine& old, bool keeps_name);
@@ -74,11 +61,9 @@ class Platform {
   Fleet& fleet_;
   FleetClients& clients_;
   const GreenChecker& green_;
-  FleetFaults& faults_;
   StepQueue& steps_;
   SimRng rng_;
   std::set<size_t> rejoining_;  // machines that were given a reason to rejoin
-  bool has_grown_ = false;
   bool is_probing_ = false;
   std::string probe_error_;
 };

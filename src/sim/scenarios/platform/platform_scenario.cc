@@ -2,7 +2,6 @@
 //
 // Each round is one action of the platform. The action must finish, every member must become ready,
 // green must return, and every acknowledged write must be there. The last round destroys a node.
-// Random faults come in a burst at the beginning of a round.
 // With a standby, each round acts on one of the two sites, and none may cause a full sync.
 #include <fmt/format.h>
 
@@ -10,11 +9,8 @@
 #include <array>
 #include <deque>
 #include <memory>
-#include <optional>
 
 #include "sim/cluster_looks.h"
-#include "sim/scenarios/platform/ballast.h"
-#include "sim/scenarios/platform/move_checker.h"
 #include "sim/scenarios/platform/platform.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/standby/site_checkers.h"
@@ -22,10 +18,6 @@
 namespace quoris::sim {
 
 namespace {
-
-constexpr std::string_view kFullCacheScenario = "platform-cache";
-constexpr std::string_view kFullNodesScenario = "platform-full";
-constexpr std::string_view kTwoSitesScenario = "platform-standby";
 
 struct PlatformAction {
   std::string_view scenario;
@@ -42,42 +34,22 @@ constexpr auto kPlatformActions = std::to_array<PlatformAction>({
     {"platform-replace", &Platform::replace},
     {"platform-restart", &Platform::restart},
     {"platform-surge", &Platform::surge},
-    {"platform-crash-loop", &Platform::cause_crash_loop},
-    {"platform-grow", &Platform::grow},
-    {"platform-restore", &Platform::restore},
-    {kFullCacheScenario, &Platform::surge},
-    {kFullNodesScenario, &Platform::cause_outage},
 });
 
-// The later actions are drawn only for a single site.
-constexpr size_t kTwoSiteActions = 9;
-
-bool has_platform_flag(const SimOptions& options, std::string_view name) {
-  return std::ranges::any_of(options.settings,
-                             [name](const auto& flag) { return flag.first == name; });
-}
+constexpr std::string_view kTwoSitesScenario = "platform-standby";
 
 // One cluster, with its platform and its checks.
 struct PlatformSite {
-  PlatformSite(const Scenario::Context& context, World& machines, StepQueue& steps,
-               const FleetClients::Report& fail, PlatformSite* source)
+  PlatformSite(World& machines, StepQueue& steps, const FleetClients::Report& fail,
+               PlatformSite* source)
       : world(machines),
         fleet(world),
-        checkers(context, world),
-        moves(world, fleet),
-        faults(context, world, fleet),
-        clients(world, fleet, checkers.losses(), fail,
-                source != nullptr ? &source->clients : nullptr),
+        clients(world, fleet, fail, source != nullptr ? &source->clients : nullptr),
         green(world, fleet, clients, fail, source != nullptr ? &source->green : nullptr),
-        platform(world, fleet, clients, green, faults, steps) {
-    checkers.add(moves);
-  }
+        platform(world, fleet, clients, green, steps) {}
 
   World& world;
   Fleet fleet;
-  SiteCheckers checkers;
-  MoveChecker moves;
-  FleetFaults faults;
   FleetClients clients;
   GreenChecker green;
   Platform platform;
@@ -87,27 +59,23 @@ class PlatformScenario final : public Scenario {
  public:
   explicit PlatformScenario(const Context& context) : Scenario(context) {
     sites_.emplace_back(
-        context, world(), steps_, [this](const std::string& text) { fail(text); }, nullptr);
+        world(), steps_, [this](const std::string& text) { fail(text); }, nullptr);
     if (context.options.scenarios.front() == kTwoSitesScenario) add_standby();
   }
-
-  // Each site's checkers reinstall the watcher that they found, so the last site goes first.
-  ~PlatformScenario() override { sites_.pop_back(); }
 
   [[nodiscard]] std::string_view name() const override { return "platform"; }
 
   void start() override {
     if (standby_world_) standby_world_->start();
     sites_.front().clients.start();
-    if (is_cache_ && standby_world_) sites_.front().clients.fill_cache();
+    if (is_cache_) sites_.front().clients.fill_cache();
     for (PlatformSite& site : sites_) site.green.start();
     check_recovery();
-    load_ballast();
     steps_.then([this] { begin_round(); });
     poll();
   }
 
-  [[nodiscard]] bool is_idle() const override { return steps_.is_empty() || has_failed_; }
+  [[nodiscard]] bool is_idle() const override { return steps_.is_empty() || !complaints().empty(); }
 
   [[nodiscard]] std::vector<std::string> measurements() const override {
     return {fmt::format("{} acknowledged writes through {}", sites_.front().clients.acknowledged(),
@@ -126,9 +94,10 @@ class PlatformScenario final : public Scenario {
     options.partitions = options.is_growable ? 2 : 4;
     standby_world_ = std::make_unique<World>(options, world());
     standby_world_->add_observer(*this);
-    const auto fail_there = [this](const std::string& text) { fail("at the standby, " + text); };
-    Fleet& fleet =
-        sites_.emplace_back(context(), *standby_world_, steps_, fail_there, &sites_.front()).fleet;
+    checkers_[0] = std::make_unique<SiteCheckers>(context(), world());
+    checkers_[1] = std::make_unique<SiteCheckers>(context(), *standby_world_);
+    const auto report = [this](const std::string& text) { fail("at the standby, " + text); };
+    Fleet& fleet = sites_.emplace_back(*standby_world_, steps_, report, &sites_.front()).fleet;
     fleet.declare("replicaof",
                   fmt::format("{} {}", address_of(world().machine(0)), Machine::kClientPort));
     is_cache_ = rng_.chance(400);
@@ -139,57 +108,47 @@ class PlatformScenario final : public Scenario {
     }
   }
 
-  void load_ballast() {
-    const SimOptions& options = context().options;
-    if (!has_platform_flag(options, "maxmemory") && !has_platform_flag(options, "memory-limit"))
-      return;
-    ballast_.emplace(world(), sites_.front().clients.keys(), is_cache_);
-    steps_.then([this] { ballast_->load(); });
-    steps_.await([this] { return ballast_->is_loaded() ? "" : "the memory does not fill"; });
-    if (is_cache_) steps_.then([this] { sites_.front().clients.fill_cache(); });
-  }
-
   [[nodiscard]] std::string address_of(const Machine& machine) {
     return world().network().address(machine.host());
   }
 
   void poll() {
-    // The run goes on after a checker's complaint, to show whether clients notice the bug.
-    for (const PlatformSite& site : sites_) {
-      if (!complaints().empty()) break;
-      if (const auto texts = site.checkers.complaints(); !texts.empty()) report(texts.front());
+    for (const auto& checkers : checkers_) {
+      if (!checkers) continue;
+      for (const std::string& text : checkers->complaints()) fail(text);
     }
     if (const std::string obstacle = steps_.advance(); !obstacle.empty()) fail(obstacle);
     world().queue().schedule(kPollUs, [this] { poll(); });
   }
 
-  [[nodiscard]] const PlatformAction& draw_action() {
+  [[nodiscard]] const PlatformAction& draw_action(World& site) {
     const SimOptions& options = context().options;
     const auto named =
         std::ranges::find(kPlatformActions, options.scenarios.front(), &PlatformAction::scenario);
     if (named != kPlatformActions.end()) return *named;
-    const PlatformAction& drawn =
-        kPlatformActions[rng_.below(standby_world_ ? kTwoSiteActions : kPlatformActions.size())];
-    const bool may_split =
-        drawn.queue == &Platform::surge && !has_platform_flag(options, "auto-split");
-    // Some actions have a second row, for a scenario with other settings.
-    return may_split ? draw_action()
-                     : *std::ranges::find(kPlatformActions, drawn.queue, &PlatformAction::queue);
+    // A surge spreads a sharded cluster over one more node, and a full one can't shrink again.
+    const bool can_shrink = !is_cache_ || newest_map(site)->partitions.size() == 1;
+    const bool allows_surge =
+        can_shrink && std::ranges::any_of(options.settings, [](const auto& setting) {
+          return setting.first == "auto-split";
+        });
+    const PlatformAction& drawn = kPlatformActions[rng_.below(kPlatformActions.size())];
+    return allows_surge || drawn.queue != &Platform::surge ? drawn : draw_action(site);
   }
 
   void begin_round() {
     log_.clear();
     const bool is_at_standby = standby_world_ && rng_.chance(500);
-    PlatformSite& site = sites_[is_at_standby ? 1 : 0];
-    Platform& platform = site.platform;
+    Platform& platform = sites_[is_at_standby ? 1 : 0].platform;
     if (!rounds_.empty() && world().now_us() >= context().options.time_us) {
       platform.destroy();
       return check_recovery();
     }
-    const PlatformAction& action = draw_action();
+    const PlatformAction& action = draw_action(sites_[is_at_standby ? 1 : 0].world);
     rounds_.push_back(fmt::format("{}{}", action.scenario, is_at_standby ? " (standby)" : ""));
-    site.faults.begin_burst();
-    if (standby_world_) site.faults.spare_logs();  // a lost write would cause a full sync
+    // These checkers assume one machine for each member.
+    if (standby_world_ && action.queue == &Platform::clone)
+      checkers_[is_at_standby ? 1 : 0]->stop();
     std::invoke(action.queue, platform);
     check_recovery();
     steps_.then([this] { begin_round(); });
@@ -203,7 +162,7 @@ class PlatformScenario final : public Scenario {
       steps_.then([this, &site] {
         const bool has_split =
             site.world.options().is_growable && newest_map(site.world)->partitions.size() > 1;
-        if (has_split && !site.platform.has_grown()) fail("the cluster has split");
+        if (has_split) fail("the cluster has split");
       });
     }
   }
@@ -211,9 +170,8 @@ class PlatformScenario final : public Scenario {
   void on_process(Machine& machine, ProcessEvent event) override {
     using enum ProcessEvent;
     const bool has_exited = event == gave_up || event == start_failed || event == stopped;
-    const auto allows = [&machine, event](PlatformSite& site) {
-      return &site.world.machine(machine.index()) == &machine &&
-             site.platform.accept_exit(machine, event);
+    const auto allows = [&machine](const PlatformSite& site) {
+      return &site.world.machine(machine.index()) == &machine && site.platform.may_exit(machine);
     };
     if (has_exited && std::ranges::none_of(sites_, allows))
       fail(machine.name() + " exits by itself");
@@ -229,20 +187,16 @@ class PlatformScenario final : public Scenario {
   }
 
   void fail(std::string_view text) {
-    if (!std::exchange(has_failed_, true)) report(text);
-  }
-
-  void report(std::string_view text) {
+    if (!complaints().empty()) return;
     complain(fmt::format("{} us: {}{}", world().now_us(), text, fmt::join(log_, "")));
   }
 
   SimRng rng_ = world().rng_for("rounds of the platform");
   StepQueue steps_{world().queue()};
-  std::unique_ptr<World> standby_world_;  // null without a standby
-  std::deque<PlatformSite> sites_;        // the source comes first
-  std::optional<Ballast> ballast_;
-  bool is_cache_ = has_platform_flag(context().options, "maxmemory-policy");
-  bool has_failed_ = false;
+  std::unique_ptr<World> standby_world_;                   // null without a standby
+  std::deque<PlatformSite> sites_;                         // the source comes first
+  std::array<std::unique_ptr<SiteCheckers>, 2> checkers_;  // by site; null without a standby
+  bool is_cache_ = false;
   std::vector<std::string> rounds_;
   std::deque<std::string> log_;  // the end of this round's logs
 };
@@ -262,39 +216,12 @@ void configure_fleet(SimRng& rng, SimOptions& options) {
   }
 }
 
-// A scenario that names its action has faults only on request.
-void configure_fleet_faults(SimRng& rng, SimOptions& options) {
-  const bool is_mixed = options.scenarios.front() == "platform" || !options.is_given("scenario");
-  if (!options.is_given("faults") && (!is_mixed || rng.chance(300))) options.fault_kinds.clear();
-  std::erase_if(options.fault_kinds, &needs_operator);
-  options.fault_gap_us *= 2;
-  // Fault points may slow a resync to 100 KB a second, which is too slow for that much data.
-  if (!options.fault_kinds.empty() && !has_platform_flag(options, "memory-limit")) return;
-  options.has_fault_points = false;
-  options.has_tiny_limits = false;
-}
-
-void configure_fleet_memory(SimRng& rng, SimOptions& options) {
-  const std::string& name = options.scenarios.front();
-  // An empty node with hundreds of partitions would already fill these limits.
-  const bool is_drawn = name == "platform" && options.partitions <= 32;
-  auto& settings = options.settings;
-  if (name == kFullCacheScenario || (is_drawn && rng.chance(200))) {
-    settings.emplace_back("maxmemory", "2mb");
-    settings.emplace_back("maxmemory-policy", "volatile-lru");
-  } else if (name == kFullNodesScenario || (is_drawn && rng.chance(300))) {
-    const bool has_maxmemory = rng.chance(750);
-    settings.emplace_back(has_maxmemory ? "maxmemory" : "memory-limit",
-                          has_maxmemory ? "4mb" : "32mb");
-    // The derived sizes of these buffers are meant for nodes of 256 MB and more.
-    settings.emplace_back("repl-backlog-size", "256kb");
-    settings.emplace_back("replication-buffer-limit", "1mb");
-  }
-}
-
 void configure_platform(SimRng& rng, SimOptions& options) {
   configure_fleet(rng, options);
   if (!options.is_given("time")) options.time_us = 60 * kUsPerSecond;
+  options.fault_kinds.clear();
+  options.has_fault_points = false;
+  options.has_tiny_limits = false;
   options.has_follower = false;
   auto& settings = options.settings;
   settings.emplace_back("bootstrap-expect", std::to_string(options.nodes));
@@ -302,13 +229,9 @@ void configure_platform(SimRng& rng, SimOptions& options) {
   settings.emplace_back("heal-after", std::to_string(rng.between(5, 20)));
   if (rng.chance(500)) settings.emplace_back("forget-after", std::to_string(rng.between(2, 20)));
   // A spare splits a cluster that has `auto-split`, and each surge adds one.
-  const std::string& name = options.scenarios.front();
-  const bool has_spares = options.nodes > options.replication_factor || name == "platform-surge" ||
-                          name == kFullCacheScenario;
-  if (has_spares || (rng.chance(500) && name != "platform-grow"))
-    settings.emplace_back("auto-split", "no");
-  configure_fleet_memory(rng, options);
-  configure_fleet_faults(rng, options);
+  const bool has_spares =
+      options.nodes > options.replication_factor || options.scenarios.front() == "platform-surge";
+  if (has_spares || rng.chance(500)) settings.emplace_back("auto-split", "no");
 }
 
 constexpr ScenarioRow platform_row(std::string_view name, std::string_view help,
@@ -327,22 +250,14 @@ constexpr ScenarioRow platform_row(std::string_view name, std::string_view help,
 
 extern constexpr ScenarioRow kPlatformScenario = platform_row(
     "platform", "a platform that sees only readiness loses nothing, and green means safe", 150);
-extern constexpr ScenarioRow kPlatformCacheScenario =
-    platform_row(kFullCacheScenario, "a surge update of a full cache");
 extern constexpr ScenarioRow kPlatformCloneScenario =
     platform_row("platform-clone", "the platform starts copies of the volumes");
-extern constexpr ScenarioRow kPlatformCrashLoopScenario =
-    platform_row("platform-crash-loop", "the platform kills a node soon after each start");
 extern constexpr ScenarioRow kPlatformDamageScenario =
     platform_row("platform-damage", "the platform corrupts, shortens or deletes a file");
 extern constexpr ScenarioRow kPlatformDestroyScenario =
     platform_row("platform-destroy", "the platform destroys a node whenever all are green");
 extern constexpr ScenarioRow kPlatformDisksScenario =
     platform_row("platform-disks", "the platform fills disks, and enlarges them");
-extern constexpr ScenarioRow kPlatformFullScenario =
-    platform_row(kFullNodesScenario, "an outage among nearly full nodes with unequal partitions");
-extern constexpr ScenarioRow kPlatformGrowScenario =
-    platform_row("platform-grow", "the platform adds a node, which may split the cluster");
 extern constexpr ScenarioRow kPlatformOutageScenario =
     platform_row("platform-outage", "the platform leaves a node dead, frozen or isolated");
 extern constexpr ScenarioRow kPlatformReconfigureScenario =
@@ -351,8 +266,6 @@ extern constexpr ScenarioRow kPlatformReplaceScenario =
     platform_row("platform-replace", "the platform deletes each machine, then adds an empty one");
 extern constexpr ScenarioRow kPlatformRestartScenario =
     platform_row("platform-restart", "the platform restarts each node, or moves its volume");
-extern constexpr ScenarioRow kPlatformRestoreScenario =
-    platform_row("platform-restore", "the platform rolls a volume back to a snapshot");
 extern constexpr ScenarioRow kPlatformStandbyScenario = platform_row(
     kTwoSitesScenario, "the platform runs a source and its standby, often as full caches", 300);
 extern constexpr ScenarioRow kPlatformSurgeScenario =

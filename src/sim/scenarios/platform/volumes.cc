@@ -32,22 +32,6 @@ std::string draw_volume_file(SimDisk& disk, SimRng& rng) {
 
 }  // namespace
 
-VolumeSnapshot snapshot_volume(Machine& machine) {
-  VolumeSnapshot snapshot;
-  const std::vector<std::string> names = machine.disk().list(Machine::kDirectory).value();
-  for (const std::string& name : names) {
-    const std::string path = persistence::join(Machine::kDirectory, name);
-    if (const auto content = machine.disk().content(path)) snapshot[path] = *content;
-  }
-  return snapshot;
-}
-
-void roll_back_volume(Machine& machine, const VolumeSnapshot& snapshot, SimRng& rng) {
-  machine.disk().wipe();
-  machine.disk().crash(rng);
-  for (const auto& [path, content] : snapshot) machine.disk().put(path, content);
-}
-
 void copy_volume(Machine& from, Machine& to, SimRng& rng) {
   // Simulated boot ids only count power cuts. A real machine's id differs from every id that the
   // volume's files may name.
@@ -56,7 +40,11 @@ void copy_volume(Machine& from, Machine& to, SimRng& rng) {
     return std::pair(id.size(), id);
   };
   while (boots(to) <= boots(from)) to.disk().crash(rng);
-  for (const auto& [path, content] : snapshot_volume(from)) to.disk().put(path, content);
+  const std::vector<std::string> names = from.disk().list(Machine::kDirectory).value();
+  for (const std::string& name : names) {
+    const std::string path = persistence::join(Machine::kDirectory, name);
+    if (const auto content = from.disk().content(path)) to.disk().put(path, *content);
+  }
 }
 
 std::string damage_volume(Machine& machine, SimRng& rng) {

@@ -1,20 +1,11 @@
 // What a platform does to data directories behind the server's back.
 #pragma once
 
-#include <map>
 #include <string>
 
 #include "sim/machine.h"
 
 namespace quoris::sim {
-
-// The contents of a volume's files, by path.
-using VolumeSnapshot = std::map<std::string, std::string>;
-
-[[nodiscard]] VolumeSnapshot snapshot_volume(Machine& machine);
-
-// Reboots the machine with an earlier snapshot of its volume. REQUIRES: no process runs there.
-void roll_back_volume(Machine& machine, const VolumeSnapshot& snapshot, SimRng& rng);
 
 // Takes an atomic snapshot of a volume, and restores it on another, empty machine.
 void copy_volume(Machine& from, Machine& to, SimRng& rng);

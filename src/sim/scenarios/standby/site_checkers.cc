@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace quoris::sim {
 
 namespace {
@@ -9,10 +11,7 @@ namespace {
 // The hook is global, so each process installs its own site's watcher whenever it runs.
 void bind_watcher(World& site, data::Watcher* watcher) {
   for (size_t i = 0; i < site.nodes(); ++i) {
-    Machine& machine = site.machine(i);
-    machine.set_entry_hook([&machine, watcher] {
-      data::Watcher::installed = machine.is_hidden() ? nullptr : watcher;
-    });
+    site.machine(i).set_entry_hook([watcher] { data::Watcher::installed = watcher; });
   }
 }
 
@@ -29,9 +28,13 @@ SiteCheckers::SiteCheckers(const Scenario::Context& context, World& site)
   if (!is_first_) context.world.add_observer(*this);
 }
 
-void SiteCheckers::add(Checker& checker) {
-  all_.push_back(&checker);
-  site_.add_observer(checker);
+void SiteCheckers::stop() {
+  bind_watcher(site_, nullptr);
+  const std::vector<Observer*> observers = site_.observers();
+  site_.remove_observers();
+  for (Observer* observer : observers) {
+    if (std::find(all_.begin(), all_.end(), observer) == all_.end()) site_.add_observer(*observer);
+  }
 }
 
 void SiteCheckers::on_delivered(HostId from, HostId to, std::string_view bytes) {

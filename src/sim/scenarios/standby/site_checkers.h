@@ -1,8 +1,9 @@
-// SiteCheckers: the checkers of consensus and replication, for a site that is a cluster.
+// SiteCheckers: the checkers of consensus and replication, for one of two sites that is a cluster.
 //
 // The run's own checkers watch the first site, unless the scenario owns the machines.
 #pragma once
 
+#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +13,6 @@
 #include "sim/check/lease_checker.h"
 #include "sim/check/map_change_checker.h"
 #include "sim/check/map_checker.h"
-#include "sim/check/quarantine_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/check/replication_checker.h"
 #include "sim/check/tombstones_checker.h"
@@ -25,10 +25,8 @@ class SiteCheckers final : private Observer {
   // REQUIRES: no process has started, and the first site's checkers are made first.
   SiteCheckers(const Scenario::Context& context, World& site);
 
-  // Adds a checker that outlives the run.
-  void add(Checker& checker);
-
-  [[nodiscard]] Losses& losses() { return losses_; }
+  // Ends the checks, and keeps the complaints. REQUIRES: no observer is being called.
+  void stop();
 
   [[nodiscard]] std::vector<std::string> complaints() const;
 
@@ -47,9 +45,8 @@ class SiteCheckers final : private Observer {
   CommitChecker commits_{site_, losses_, replication_};
   CopiesChecker copies_{site_};
   TombstonesChecker tombstones_{site_};
-  QuarantineChecker quarantine_{site_};
-  std::vector<Checker*> all_ = {&losses_,      &raft_,   &maps_,       &map_changes_, &leases_,
-                                &replication_, &copies_, &tombstones_, &commits_,     &quarantine_};
+  std::array<Checker*, 9> all_ = {&losses_,      &raft_,   &maps_,       &map_changes_, &leases_,
+                                  &replication_, &copies_, &tombstones_, &commits_};
 };
 
 }  // namespace quoris::sim

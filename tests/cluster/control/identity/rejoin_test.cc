@@ -4,7 +4,6 @@
 #include "base/conditions/table.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/healing.h"
 #include "tests/cluster/control/control_world.h"
 #include "tests/fails_with.h"
 
@@ -132,28 +131,6 @@ TEST_CASE("rejoin: a damaged copy elsewhere does not take the member's place", "
   cluster.node.move_to("10.0.1.1");
   cluster.node.config.seeds = {{.host = cluster.world.node(1).address(), .port = kClusterPort}};
   cluster.check_waits("at its previous address");
-}
-
-TEST_CASE("rejoin: a node at a new address waits for forget-after", "[control]") {
-  fails_with("identity: a moved node never rejoins");
-  DamagedCluster cluster;
-  cluster.propose(
-      topology::SetSetting{.name = std::string(topology::kForgetAfterSetting), .value = "10"});
-  cluster.node.move_to("10.0.1.1");
-  cluster.node.config.seeds = {{.host = cluster.world.node(1).address(), .port = kClusterPort}};
-  cluster.check_waits("at its previous address");
-  CHECK(cluster.leaves_quarantine());
-}
-
-TEST_CASE("rejoin: the old files may take most of the disk, and can be deleted", "[control]") {
-  DamagedCluster cluster;
-  sim::SimDisk& disk = cluster.node.disk();
-  disk.put("data/log-1.qlog", std::string(1'000'000, 'x'));
-  disk.set_capacity(disk.bytes_used() + 500'000);
-  cluster.rejoin();
-  REQUIRE(delete_set_aside(disk, kDirectory));
-  cluster.world.advance_ms(500);
-  CHECK_FALSE(disk.content("data/set-aside/log-1.qlog"));
 }
 
 TEST_CASE("rejoin: a copy gains nothing from having announced its address", "[control]") {
