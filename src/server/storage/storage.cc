@@ -96,6 +96,10 @@ store::CollectionLimits collection_limits_of(const SettingValues& values) {
   };
 }
 
+bool may_maintain_keyspace(const member::Replication* replication, DbIndex db) {
+  return replication == nullptr || replication->may_maintain(replication->partition_of(db));
+}
+
 }  // namespace
 
 Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory)
@@ -108,7 +112,10 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
            .store = store_,
            .stats = runtime.stats(),
            .outbox = outbox_,
-           .owns = [this](DbIndex db) { return owns(db); },
+           .owns =
+               [this](DbIndex db) {
+                 return owns(db) && may_maintain_keyspace(runtime_.replication(), db);
+               },
            .is_locked = [this](DbIndex db, std::string_view key) { return is_locked(db, key); }}),
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
@@ -231,7 +238,7 @@ uint64_t Storage::data_memory() const {
 uint64_t Storage::measure_excess() const {
   const bool is_following = runtime_.gate().has(GateReason::following);
   uint64_t limit = is_following ? budget_.data_limit_with_margin() : budget_.data_limit();
-  limit -= std::min(limit / 2, resident_memory_.reserve());
+  limit -= std::min(limit / 2, resident_memory_.reserve() + indexing_->backlog_bytes());
   if (runtime_.values().maxmemory == 0 && !is_following) return net_growth(data_memory(), limit);
   return used_memory() <= limit ? 0 : net_growth(counted_memory(), limit);
 }
