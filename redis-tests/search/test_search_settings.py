@@ -38,6 +38,10 @@ class OneNode(FollowingTest):
             self.configure(f"MAX{name}RESULTS", -1, 1_000_000)
             client.call(*query, 5)
 
+        statistics = client.call("INFO", "commandstats", "latencystats")
+        self.assertIn(b"cmdstat_ft.config:", statistics)
+        self.assertNotIn(b"ft.config|", statistics)
+
         client.call("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@search", "+@read")
         client.call("AUTH", "app", "any")
         self.assertIn(b"-NOPERM", client.raw("FT.CONFIG", "SET", "TIMEOUT", 1))
