@@ -116,7 +116,11 @@ class HitTask final : public PartTask {
   // Each pause lets writers add work, so the last round may exceed the budget.
   [[nodiscard]] bool must_finish() const {
     constexpr size_t kPausedRoundsMax = 4;
+    constexpr size_t kUnpausedNeighborsMax = 256;
     if (!attempt_.is_current) return false;
+    // The next write would make a KNN search again.
+    if (has_seen_change_ && plan_.query.nearest.value_or(SIZE_MAX) <= kUnpausedNeighborsMax)
+      return true;
     return rounds_ > kPausedRoundsMax || (attempt_.next_hit == hits_.size() && heap_.empty());
   }
 
@@ -261,7 +265,7 @@ class HitTask final : public PartTask {
 
   void note_change(const PartView& view) {
     attempt_.is_current = false;
-    may_have_dead_hits_ = true;
+    may_have_dead_hits_ = has_seen_change_ = true;
     if (plan_.query.nearest) clear(view);  // KNN yields its whole answer again
   }
 
@@ -315,6 +319,7 @@ class HitTask final : public PartTask {
   size_t spare_ = 0;
   size_t rounds_ = 0;  // how often the matcher has reached the end
   bool may_have_dead_hits_ = false;
+  bool has_seen_change_ = false;
   bool is_done_ = false;
 
   std::shared_ptr<RemovalLog> removals_;  // from the first pause on
