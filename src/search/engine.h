@@ -63,7 +63,7 @@ class EngineOwner {
 
   // A change has left something for work(). Both calls come in the middle of that change.
   virtual void note_deferred() = 0;
-  [[nodiscard]] virtual WriterId current_writer() = 0;
+  [[nodiscard]] virtual WriterId current_writer(std::string_view key) = 0;
 
   // See MemoryAccount::Take. It may shed holders, but changes no key.
   [[nodiscard]] virtual bool take_memory(MemoryUse use, size_t bytes, size_t held) = 0;

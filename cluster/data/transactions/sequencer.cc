@@ -155,6 +155,7 @@ void Sequencer::run() {
       if (std::exchange(has_messages_, false)) context_.transactions().publish();
     } else if (!batch_) {
       begin_batch();
+      if (!batch_) break;
     } else if (batch_->can_advance()) {
       advance_batch();
     } else if (batch_->phase() == Batch::Phase::voted) {
@@ -219,7 +220,8 @@ void Sequencer::report_pending() {
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
   const bool has_requests = batch_ || !queue_.waiting().empty();
   const bool is_delayed =
-      context_.busy().is_any_busy() || (has_requests && context_.transfers().is_any_active());
+      context_.busy().is_any_busy() ||
+      (has_requests && (has_throttled_ || context_.transfers().is_any_active()));
   if (std::exchange(runs_, runs) == runs && !is_delayed && !pins_.has_requests()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
@@ -265,6 +267,12 @@ Choice Sequencer::choose(Transaction& transaction) {
   }
   if (transaction.failure) transaction.needs = {};
   if (context_.now_us() < transaction.retry_us) return Choice::wait;
+  if (context_.executor().awaits_indexing(transaction.request.content,
+                                          transaction.request.is_read) &&
+      !QUORIS_PLANTED("search: a sequenced writer is not throttled")) {
+    has_throttled_ = true;
+    return Choice::wait;
+  }
   if (transaction.level() == Level::all && !leadership.progress().can_write_all()) {
     if (wait_for_replica(transaction)) return Choice::wait;
     refuse(transaction, Outcome::unavailable);
@@ -289,6 +297,7 @@ Choice Sequencer::choose(Transaction& transaction) {
 }
 
 void Sequencer::fill(Transactions& requests) {
+  has_throttled_ = false;
   queue_.fill(requests, [this](Transaction& one) { return choose(one); });
   context_.touched().add(kSequencerPartition);
 }
@@ -307,8 +316,9 @@ void Sequencer::advance_batch() {
 void Sequencer::begin_batch() {
   Transactions requests;
   fill(requests);
-  is_stalled_ = requests.empty();
-  if (is_stalled_) return;
+  // Each turn does some of the indexing that a throttled request waits for.
+  is_stalled_ = requests.empty() && !has_throttled_;
+  if (requests.empty()) return;
   batch_.emplace(context_, sender_, cache_, pins_, predictor_, queue_,
                  batch_id(epoch_, ++last_number_), std::move(requests));
 }

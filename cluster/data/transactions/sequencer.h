@@ -126,10 +126,11 @@ class Sequencer {
   // The change that must be on a quorum before the commit records are delivered, and before the
   // next batch begins.
   std::optional<uint64_t> awaited_change_;
-  bool has_messages_ = false;  // the messages of the last batch wait for that change too
-  uint64_t noticed_us_ = 0;    // the last PendingNotices
-  uint64_t runs_ = 0;          // the runs that had been committed or repeated by then
-  bool is_stalled_ = false;    // all queued requests wait for a partition or for buffer space
+  bool has_messages_ = false;   // the messages of the last batch wait for that change too
+  uint64_t noticed_us_ = 0;     // the last PendingNotices
+  uint64_t runs_ = 0;           // the runs that had been committed or repeated by then
+  bool is_stalled_ = false;     // all queued requests wait for a partition or for buffer space
+  bool has_throttled_ = false;  // the last fill() has left a request waiting for indexing
 };
 
 }  // namespace quoris::data

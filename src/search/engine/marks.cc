@@ -71,7 +71,7 @@ void Marks::mark(size_t partition, std::string_view key, int64_t growth) {
         overflowed_.emplace(index.serial(), partition);
         return;
       }
-      index.mark(key, owner_.current_writer());
+      index.mark(key, owner_.current_writer(key));
     }
     backlog.note_growth(growth);
     update_promise();

@@ -263,11 +263,17 @@ void Executor::execute_admitted(PartitionIndex partition, std::string_view conte
   const member::Replication& replication = *runtime_.replication();
   const bool reports_position = request.asks_for_position() && exec_.sequenced() == nullptr;
   const uint64_t before = reports_position ? replication.position(partition).count : 0;
+  const bool notes_keys = exec_.sequenced() != nullptr && storage_.indexing().is_used();
+  const size_t first_change = notes_keys ? storage_.outbox().open_batch().size() : 0;
   // A transaction's trace covers all of its runs: TransactionRunner::begin_trace().
   if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) {
     run_traced(request, partition, reply);
   } else if (!reports_newer_batch(request, {&partition, 1}, reply)) {
     run(request, partition, reply);
+  }
+  if (notes_keys) [[unlikely]] {
+    for (const store::Mutation& change : storage_.outbox().open_batch().subspan(first_change))
+      storage_.indexing().note_sequenced(request.address(), change.key);
   }
   // The coordinator must still recognize errors and redirects.
   if (reports_position && replication.position(partition).count != before &&

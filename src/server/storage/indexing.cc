@@ -91,6 +91,7 @@ void Indexing::end_turn() {
 }
 
 void Indexing::on_second(uint64_t now_ns) {
+  sequenced_writers_.on_second();
   if (storage_.is_loading()) return;
   if (is_used()) withdraw_failed_changes(now_ns);
   engine_.tick(static_cast<int64_t>(now_ns / kNsPerMs));
@@ -138,9 +139,14 @@ bool Indexing::wants_turn() const {
 
 void Indexing::note_deferred() { has_news_ = has_had_news_ = true; }
 
-search::WriterId Indexing::current_writer() {
+void Indexing::note_sequenced(std::string_view address, std::string_view key) {
+  if (!address.empty()) sequenced_writers_.add(key, writer_at(address));
+}
+
+search::WriterId Indexing::current_writer(std::string_view key) {
   if (!remote_writer_.empty()) return writer_at(remote_writer_);
-  return running_session_ ? search::WriterId{raw(running_session_())} : search::kNoWriter;
+  const search::WriterId session{running_session_ ? raw(running_session_()) : 0};
+  return session != search::kNoWriter ? session : sequenced_writers_.find(key);
 }
 
 bool Indexing::is_throttled(SessionId session) const {

@@ -15,6 +15,7 @@
 #include "base/time_share.h"
 #include "search/engine.h"
 #include "server/storage/memory_budget.h"
+#include "server/storage/sequenced_writers.h"
 
 namespace quoris::server {
 
@@ -48,6 +49,9 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
    private:
     Indexing& indexing_;
   };
+
+  // Says that the client at this address has written the key in a run of the sequencer.
+  void note_sequenced(std::string_view address, std::string_view key);
 
   // Sets the function that returns the session whose command runs, or 0.
   void set_session_source(std::function<SessionId()> source) {
@@ -86,7 +90,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
 
  private:
   void note_deferred() override;
-  [[nodiscard]] search::WriterId current_writer() override;
+  [[nodiscard]] search::WriterId current_writer(std::string_view key) override;
   [[nodiscard]] bool take_memory(search::MemoryUse use, size_t bytes, size_t held) override;
   [[nodiscard]] size_t available_memory() override;
   [[nodiscard]] bool has_room_for(const search::DocumentCost& cost) override;
@@ -106,6 +110,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   search::Engine engine_;
   std::function<SessionId()> running_session_;
   std::string_view remote_writer_;
+  SequencedWriters sequenced_writers_;
   uint64_t backlog_bytes_ = 0;
   size_t query_steps_ = 0;  // in this turn
   std::optional<std::string> withdrawn_;

@@ -33,7 +33,7 @@ class Member final : public EngineOwner {
 
   void note_deferred() override {}
 
-  WriterId current_writer() override { return writer; }
+  WriterId current_writer(std::string_view /*key*/) override { return writer; }
 
   bool take_memory(MemoryUse /*use*/, size_t /*bytes*/, size_t /*held*/) override { return true; }
 

@@ -23,6 +23,19 @@ TEST_CASE("index waits: a forwarded write waits for its client's earlier ones", 
   });
 }
 
+TEST_CASE("index waits: a transaction waits for its client's earlier ones", "[sim][stories]") {
+  tell("search: a sequenced writer is not throttled", [] {
+    ScriptedCluster cluster({.tiny_limit = "search: tiny slices", .has_large_items = true});
+    Connection& loader = cluster.connect(kCoordinator);
+    loader.expect("FT.CREATE i SCHEMA t TAG", "OK");
+    loader.expect(R"(EVAL "for i = 1, 2000 do redis.call('HSET', '{b}' .. i, 't', 'a') end" 2 b x)",
+                  "nil");
+    loader.expect(kIncrementXY, "1 1");
+    server::Storage& sequencer = cluster.world().machine(kSequencer).node()->storage();
+    return sequencer.indexing().engine().status().marked_keys == 0;
+  });
+}
+
 TEST_CASE("index waits: a forwarded EXEC outlasts the request timeout", "[sim][stories]") {
   tell("search: a request times out while it waits for an index", [] {
     ScriptedCluster cluster({.settings = {{"request-timeout", "1500"}},
