@@ -28,7 +28,7 @@ enum class Feature : uint8_t {
   key_moves,       // store::DataFormat::key_moves
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
-  query_settings,  // members obey the `search-*` settings
+  query_settings,  // members obey the `search-*` settings, and the COUNT of FT.DROPINDEX
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
 };

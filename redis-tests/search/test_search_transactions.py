@@ -124,6 +124,15 @@ class OnePartition(unittest.TestCase):
         self.assertEqual(self.plain("DBSIZE"), 2)
         self.assertEqual(self.multi(CREATE, *books(3), "FT.DROP books", "DBSIZE")[-1], 2)
 
+    def test_a_drop_with_a_count_keeps_the_index_until_it_is_empty(self):
+        self.plain("FT.ALIASADD all books")
+        for wrong in ("COUNT 5", "DD COUNT 0", "DD COUNT x", "DD COUNT"):
+            self.assertIn(b"Unknown", self.clients[1].raw(*words("FT.DROPINDEX all " + wrong)))
+        self.assertEqual(self.plain("FT.DROPINDEX all DD COUNT 5"), [b"books", 5])
+        self.assertEqual(self.multi("FT.DROP all COUNT 5", COUNT), [[b"books", 5], [BOOKS - 10]])
+        self.plain(f"FT.DROPINDEX all DD COUNT {BOOKS - 10}")
+        self.assertEqual(self.multi("FT._LIST", "DBSIZE"), [[], 0])
+
     def test_a_flush_removes_definitions_and_a_swap_keeps_them(self):
         self.assertEqual(self.multi("SWAPDB 0 1", COUNT, "SWAPDB 0 1", COUNT)[1::2], [[0], [BOOKS]])
         replies = self.multi("FLUSHALL", "FT._LIST", CREATE, *books(1), COUNT)
@@ -162,6 +171,17 @@ class WithoutTransactions(ClusterTest):
         self.assertEqual(node.call("DBSIZE"), 0)
 
 
+class LargeDrop(ClusterTest):
+    def test_the_documents_may_exceed_the_transaction_size_limit(self):
+        node, = self.cluster(1, "--partitions", "8", "--transaction-size-limit", "1mb").nodes
+        with node.client() as client:
+            client.call(*words(CREATE))
+            client.pipeline([("HSET", f"book:{n:01000}", "year", n) for n in range(1500)])
+            replies = client.pipeline([words("FT.DROPINDEX books DD"), *books(1), ("DBSIZE",),
+                                       ("FT._LIST",)])
+        self.assertEqual([reply.plain() for reply in replies[2:]], [1, []])
+
+
 class ShardedStandby(FollowingTest):
     NODES = 2
     SHAPE = ("--partitions", "8")
@@ -173,6 +193,7 @@ class ShardedStandby(FollowingTest):
         with source[-1].client() as client:
             run_multi(client, words(CREATE), *books(), ("FT.ALIASADD", "all", "books"))
             client.call("FT.CREATE", "tens", "PREFIX", 1, "book:1", "SCHEMA", "year", "NUMERIC")
+            client.call("FT.DROPINDEX", "tens", "DD", "COUNT", 4)
             client.call("FT.DROPINDEX", "tens", "DD")
             catch_up(standby[0], source[0])
             self.assertEqual(call(standby[-1], "FT._LIST"), [b"books"])

@@ -72,8 +72,9 @@ constexpr auto kCreate = std::array{kIndex,
                                     kDefinitions};
 constexpr auto kAlter =
     std::array{kIndex, word("schema", "SCHEMA"), word("add", "ADD"), kDefinitions};
-constexpr auto kDropIndex = std::array{kIndex, optional_word("dd", "DD")};
-constexpr auto kDrop = std::array{kIndex, optional_word("keepdocs", "KEEPDOCS")};
+constexpr Argument kDropCount = option("COUNT", "count", ArgumentType::integer);
+constexpr auto kDropIndex = std::array{kIndex, optional_word("dd", "DD"), kDropCount};
+constexpr auto kDrop = std::array{kIndex, optional_word("keepdocs", "KEEPDOCS"), kDropCount};
 constexpr auto kAliasAndIndex = std::array{kAlias, kIndex};
 constexpr auto kAliasOnly = std::array{kAlias};
 

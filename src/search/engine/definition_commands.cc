@@ -1,5 +1,6 @@
 #include "search/engine/definition_commands.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/text.h"
@@ -9,6 +10,7 @@
 #include "search/index/document_reader.h"
 #include "search/index/index.h"
 #include "search/schema/catalog.h"
+#include "search/schema/drop_options.h"
 #include "search/schema/errors.h"
 #include "search/schema/parser.h"
 #include "search/schema/render.h"
@@ -85,7 +87,8 @@ void commit_catalog(command::DataContext& context, const Catalog& catalog,
 
 // A key with a value of the wrong type is no document, so the fields of each key are read.
 Result<std::vector<std::string>> scan_for_documents(command::DataContext& context,
-                                                    const Schema& schema, MemoryAccount* account) {
+                                                    const Schema& schema, size_t count,
+                                                    MemoryAccount* account) {
   std::vector<std::string> keys;
   const DocumentReader reader(schema, context.breath());
   const int64_t over_ms = context.writer().over_ms();
@@ -97,70 +100,69 @@ Result<std::vector<std::string>> scan_for_documents(command::DataContext& contex
     MemoryCharge memory(account);
     if (reader.read(entry, over_ms, work, memory)) keys.emplace_back(entry.key());
     fits = !memory.is_refused();
-    return fits;
+    return fits && keys.size() <= count;
   });
   if (!fits) return Error{Errc::no_space, kNoMemoryForCommand};
   return keys;
 }
 
+// Returns all documents, or more than `count` of them.
 Result<std::vector<std::string>> documents_to_delete(command::DataContext& context,
-                                                     const std::shared_ptr<const Schema>& schema) {
+                                                     const std::shared_ptr<const Schema>& schema,
+                                                     size_t count) {
   if (context.store().observer() != nullptr) return transaction_documents(context, schema);
   if (raw(context.store().partitions()) > 1) {
     return schema_errors::of(schema_errors::kNeedsAllPartitions);
   }
   Engine* const engine = usable_engine(context);
-  if (engine == nullptr) return scan_for_documents(context, *schema, nullptr);
+  if (engine == nullptr) return scan_for_documents(context, *schema, count, nullptr);
   std::vector<std::string> keys;
   const auto list = [&](const Index& index) {
     const DocumentTable& documents = index.documents();
-    keys.reserve(documents.size());
+    keys.reserve(std::min(documents.size(), count) + 1);
     for (DocId doc = documents.next(1); doc != kEndOfDocs; doc = documents.next(doc + 1)) {
       context.step();
       keys.emplace_back(documents.find(doc)->key());
+      if (keys.size() > count) break;
     }
   };
   if (engine->with_ready_index(*schema, list)) return keys;
-  return scan_for_documents(context, *schema,
+  return scan_for_documents(context, *schema, count,
                             context.is_replayed() ? nullptr : &engine->query_memory());
 }
 
-// Returns false after an error reply.
-bool delete_documents(command::DataContext& context, const std::shared_ptr<const Schema>& schema) {
+// Returns true if no document is left. Otherwise it has replied.
+bool delete_documents(command::DataContext& context, const std::shared_ptr<const Schema>& schema,
+                      size_t count) {
   return context.in_database(indexed_keyspace(context), [&] {
-    const auto keys = documents_to_delete(context, schema);
+    const auto keys = documents_to_delete(context, schema, count);
     if (!keys) {
       context.reply().error(keys.error().message);
       return false;
     }
-    for (const std::string& key : *keys) {
+    for (const std::string& key : std::span(*keys).first(std::min(count, keys->size()))) {
       context.step();
       if (context.writer().remove(context.keyspace().hashed(key))) {
         context.notify(store::EventClass::generic, "del", key);
       }
     }
-    return true;
+    if (keys->size() <= count) return true;
+    context.reply().array(2);
+    context.reply().bulk(schema->name);
+    context.reply().integer(static_cast<int64_t>(count));
+    return false;
   });
 }
 
-// `option` is the word that reverses `deletes`.
-void drop_definition(command::DataContext& context, IfDone if_done, bool deletes,
-                     std::string_view option) {
+void drop_definition(command::DataContext& context, IfDone if_done, bool deletes_by_default) {
   Catalog catalog = catalog_in_store(context);
   if (!require_intact(context, catalog)) return;
   const auto schema = catalog.find(context.argument(1));
   if (!schema) return reply_already_done(context, if_done, schema_errors::kUnknownIndexToDrop);
-  if (context.count() > 3) return context.reply().error(schema_errors::kUnknownArgument);
-  // Older versions of redis-py send an empty word in place of the option.
-  const std::string_view word = context.count() == 3 ? context.argument(2) : std::string_view();
-  if (command::is(word, option)) {
-    deletes = !deletes;
-  } else if (command::is(word, "_FORCEKEEPDOCS")) {
-    deletes = false;
-  } else if (!word.empty()) {
-    return context.reply().error(schema_errors::unknown_argument(word).message);
-  }
-  if (!may_define(context, *schema) || (deletes && !delete_documents(context, schema))) return;
+  const Result<DropOptions> options = parse_drop(context.arguments(), deletes_by_default);
+  if (!options) return context.reply().error(options.error().message);
+  if (!may_define(context, *schema)) return;
+  if (options->deletes_documents && !delete_documents(context, schema, options->count)) return;
   catalog.remove(schema->name);
   commit_catalog(context, catalog, {{std::string("FT._DROPINDEXIFX"), schema->name}});
 }
@@ -225,11 +227,11 @@ void handle_ft_alter(command::DataContext& context, IfDone if_done) {
 }
 
 void handle_ft_dropindex(command::DataContext& context, IfDone if_done) {
-  drop_definition(context, if_done, false, "DD");
+  drop_definition(context, if_done, false);
 }
 
 void handle_ft_drop(command::DataContext& context, IfDone if_done) {
-  drop_definition(context, if_done, true, "KEEPDOCS");
+  drop_definition(context, if_done, true);
 }
 
 void handle_ft_aliasadd(command::DataContext& context, IfDone if_done) {

@@ -5,6 +5,7 @@
 #include "search/engine.h"
 #include "search/engine/errors.h"
 #include "search/engine/part.h"
+#include "search/schema/drop_options.h"
 
 namespace quoris::search {
 
@@ -100,8 +101,11 @@ Status AtomicQuery::append(const Partial& partial, std::vector<std::string>& ite
 
 void AtomicQuery::list_keys(const Index& index, const Scope& scope,
                             std::vector<std::string>& keys) {
+  const size_t count =
+      drop_count(std::vector<std::string_view>(query_.words.begin(), query_.words.end()));
   const DocumentTable& documents = index.documents();
-  for (DocId id = documents.next(1); id != kEndOfDocs; id = documents.next(id + 1)) {
+  for (DocId id = documents.next(1); id != kEndOfDocs && keys.size() <= count;
+       id = documents.next(id + 1)) {
     breath_.work();
     const Document& document = *documents.find(id);
     if (!scope.slots.empty() && !scope.slots[raw(document.slot())]) continue;

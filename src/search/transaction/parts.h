@@ -22,7 +22,7 @@ namespace quoris::search {
 [[nodiscard]] Result<std::vector<Partial>> transaction_parts(
     command::DataContext& context, std::span<const std::string_view> words, const Request& request);
 
-// Returns the keys of all documents of the index.
+// Returns the keys of all documents of the index, or more than the COUNT of the running drop.
 [[nodiscard]] Result<std::vector<std::string>> transaction_documents(
     command::DataContext& context, const std::shared_ptr<const Schema>& schema);
 

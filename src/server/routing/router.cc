@@ -21,6 +21,7 @@
 #include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
+#include "server/routing/search/drop_plan.h"
 #include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
@@ -670,6 +671,11 @@ void Router::forward(Session& session, const member::OrderedWork& work,
   if (partitions() == 1 && bundles_.begin(session, command, arguments)) return;
   const PartitionIndex partition = work.partition;
   Request request = request_of(session, work, command, arguments);
+  if (uses_indexes(command) && partition == sequencer() && !session.policy.has_fixed_routes &&
+      drops_all_documents(command, arguments) &&
+      replication_.supports(topology::Feature::query_settings)) [[unlikely]] {
+    return driver_.run(session, plan_drop(std::move(request), arguments), {}, work.order.rank);
+  }
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {
       return replication_.requests().has_hint(session.db, arguments[key.position]);

@@ -2,11 +2,14 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/member/contract/timing.h"
+#include "command/errors.h"
 #include "server/admin/rows/rows.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
+#include "server/routing/search/drop_plan.h"
 #include "server/routing/wait_plans.h"
+#include "tests/fails_with.h"
 
 namespace quoris::server::plans_test {
 namespace {
@@ -226,6 +229,22 @@ TEST_CASE_METHOD(Planning, "plans: WAITCONVERGED polls one partition at a time",
   CHECK(sent() == Strings{"3:"});
   answer({"1"});
   CHECK(reply() == ":1\r\n");
+}
+
+TEST_CASE("drop plan: the steps stay with one index, and adapt their size", "[server]") {
+  fails_with("search: a drop follows its alias");
+  const std::string too_large = '-' + std::string(command::errors::kSequencedTooLarge) + "\r\n";
+  const std::vector<std::string_view> words = {"FT.DROP", "alias"};
+  Planning planning;
+  planning.start(plan_drop(
+      Request::of({}, PartitionIndex{4}, false, encode_command(planning.client, words)), words));
+  planning.answer({too_large});
+  CHECK(planning.sent() == Strings{"4: FT.DROP alias COUNT 1024"});
+  planning.answer({too_large});
+  planning.answer({"*2\r\n$5\r\nbooks\r\n:512\r\n"});
+  CHECK(planning.sent() == Strings{"4: FT.DROP books COUNT 521"});
+  planning.answer({"-NOPRIMARY nothing was done\r\n"});
+  CHECK(planning.reply().starts_with("-UNCERTAIN some documents"));
 }
 
 }  // namespace quoris::server::plans_test
