@@ -101,7 +101,7 @@ class Disk {
 
   [[nodiscard]] virtual Result<std::unique_ptr<File>> open(const std::string& path, Open how) = 0;
 
-  // Creates the file with zeros if it is missing or too short.
+  // Maps the whole file. If it is missing or has fewer than kCount words, it gets kCount zeros.
   [[nodiscard]] virtual Result<std::unique_ptr<MappedWords>> map_words(const std::string& path) = 0;
 
   // Returns true if the file is certainly missing, or shorter than `size_min`. It reads only cached
