@@ -45,8 +45,9 @@ struct RoomReport {
   uint64_t split_shortage = 0;             // the memory that it lacks to prepare a split
   bool evicts = false;
   bool has_stopped_replicas = false;
-  uint32_t partitions = 1;  // of the cluster, when the sizes were measured
-  DataSize usual{};         // the mean of the replicas that are not listed
+  bool has_joined_recently = false;  // and has received much, so it may precede a departure
+  uint32_t partitions = 1;           // of the cluster, when the sizes were measured
+  DataSize usual{};                  // the mean of the replicas that are not listed
   std::vector<SizedReplica> unusual{};
 
   void set_sizes(std::vector<SizedReplica> replicas);
@@ -55,8 +56,8 @@ struct RoomReport {
   static constexpr FieldList<&RoomReport::memory_limit, &RoomReport::disk_limit,
                              &RoomReport::overhead, &RoomReport::stored,
                              &RoomReport::split_shortage, &RoomReport::evicts,
-                             &RoomReport::has_stopped_replicas, &RoomReport::partitions,
-                             &RoomReport::usual, &RoomReport::unusual>
+                             &RoomReport::has_stopped_replicas, &RoomReport::has_joined_recently,
+                             &RoomReport::partitions, &RoomReport::usual, &RoomReport::unusual>
       kFields{};
 };
 

@@ -24,6 +24,7 @@ namespace {
 // writes during the moves. The differences keep moves from being begun and cancelled in turn.
 constexpr uint64_t kHolderPercent = 90;
 constexpr uint64_t kReopenedPercent = 95;
+constexpr uint64_t kSurgePercent = 98;
 constexpr uint64_t kFullPercent = 100;
 // Evictable keys may take this much more. So a cache of three nodes can lose its fourth.
 constexpr uint64_t kEvictedPercent = 50;
@@ -112,6 +113,7 @@ void RoomEstimate::read_member(const topology::Member& member, const LeaderView&
   if (!is_current && can_be_primary(map_, member.number)) is_complete_ = false;
   if (is_current) {
     node.report = *seen.room;
+    if (node.report.has_joined_recently) has_recent_joiner_ = true;
   } else if (seen.load && (seen.flags & membership::Notes::kHasLoaded) != 0) {
     const auto replicas = std::count(node.held.begin(), node.held.end(), true);
     node.report = report_from_gossip(*seen.load, seen, static_cast<uint64_t>(replicas));
@@ -147,7 +149,13 @@ uint64_t RoomEstimate::percent_allowed(NodeNumber number) const {
   if (is_waiting_newcomer(map_, number) || !holds_replicas(map_, number)) {
     return was_closed ? kReopenedPercent : kFullPercent;
   }
-  return nodes_.at(number).is_receiving && !was_closed ? kFullPercent : kHolderPercent;
+  if (nodes_.at(number).is_receiving && !was_closed) return kFullPercent;
+  // A departure soon after a join is a replacement too: the cluster returns to its former size.
+  if (has_recent_joiner_ && std::ranges::any_of(map_.members, &topology::Member::departs) &&
+      !QUORIS_PLANTED("healing: a surge counts as shrinking")) {
+    return was_closed ? kReopenedPercent : kSurgePercent;
+  }
+  return kHolderPercent;
 }
 
 // Returns true if a member that is no larger holds all those partitions. Nothing gets worse then,

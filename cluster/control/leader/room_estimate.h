@@ -73,6 +73,7 @@ class RoomEstimate {
   topology::DataSize total_;
   bool is_complete_ = true;
   bool is_ample_ = true;
+  bool has_recent_joiner_ = false;
 };
 
 }  // namespace quoris::control

@@ -106,6 +106,21 @@ TEST_CASE("move guard: a member leaves a full cluster only if the others can evi
   CHECK_FALSE(cluster.lists(4));
 }
 
+TEST_CASE("move guard: nearly full nodes take their replicas back after a surge", "[control]") {
+  fails_with("healing: a surge counts as shrinking");
+  const bool is_recent = GENERATE(false, true);
+  Healing cluster("aaa", 16);
+  fill_nodes(cluster, kStored, 17 * kMb);
+  cluster.add();
+  cluster.run(5);
+  REQUIRE(cluster.holds(4));
+  cluster.rooms[4].has_joined_recently = is_recent;
+  cluster.kill(3);
+  cluster.run(40);
+  CHECK(cluster.holds(3) != is_recent);
+  CHECK(cluster.obstacle().empty() == is_recent);
+}
+
 TEST_CASE("move guard: a newcomer that is too small stays empty and waits", "[control]") {
   Healing cluster("aaa", 16);
   fill_nodes(cluster, kCached, 16 * kMb);

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <utility>
 
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/closed_members.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/losses.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/verdict.h"
@@ -17,6 +19,9 @@
 
 namespace quoris::server {
 namespace {
+
+// Beyond `heal-after`: the time for a platform to delete the old machine, and for the moves.
+constexpr uint64_t kRecentJoinNs = uint64_t{3600} * kNsPerSecond;
 
 bool needs_disk_space(Runtime& runtime) {
   return runtime.conditions().has(Condition::disk_low) ||
@@ -53,7 +58,15 @@ void RoomReporter::tick(Modules& node) {
     has_deleted_old_files_ = true;
     cluster->delete_set_aside(node.runtime.env().disk, node.runtime.log());
   }
-  cluster->report_room(measure_room(node.runtime, node.storage));
+  topology::RoomReport room = measure_room(node.runtime, node.storage);
+  const topology::ClusterMap& map = cluster->map();
+  if (std::exchange(was_newcomer_, is_waiting_newcomer(map, cluster->number())) &&
+      room.stored > room.memory_limit / 3) {
+    recent_until_ns_ =
+        now_ns + kRecentJoinNs + healing_delay_us(map, topology::kHealAfterSetting) * kNsPerUs;
+  }
+  room.has_joined_recently = now_ns < recent_until_ns_;
+  cluster->report_room(std::move(room));
 }
 
 }  // namespace quoris::server

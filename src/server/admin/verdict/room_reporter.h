@@ -17,6 +17,8 @@ class RoomReporter {
 
  private:
   uint64_t due_ns_ = 0;
+  uint64_t recent_until_ns_ = 0;  // see RoomReport::has_joined_recently
+  bool was_newcomer_ = false;
   LogIndex measured_{0};  // the map version of the last report
   bool has_deleted_old_files_ = false;
 };
