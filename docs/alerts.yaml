@@ -484,6 +484,14 @@ groups:
         annotations:
           summary: >-
             A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
+      - alert: QuorisBackupRefused
+        expr: >-
+          max by (job) (quoris_condition{name="backup-refused"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A continuous backup refuses this server, because it has the data of another. Restore what you need. Then restart the backup with the `--new-source` that it logs.
       - alert: QuorisFollowerLacksIndexes
         expr: >-
           max by (job) (quoris_condition{name="follower-lacks-indexes"})

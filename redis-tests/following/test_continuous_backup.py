@@ -238,6 +238,7 @@ class AnotherSource(ContinuousTest):
         moment(0.5)
         consent = self.refused(node, "--retention", "1s", "--new-source", "another")
         self.assertEqual(consent[1], node.info("cluster")["cluster_id"])
+        self.wait(lambda: b"backup-refused" in node.call("INFO", "conditions"))
         self.assertEqual(set(self.backup.iterdir()), files)
         self.end(self.follow(node, *consent))
         self.follow(node)

@@ -90,6 +90,7 @@ enum class Condition : uint8_t {
   follower_silent,
   follower_lagging,
   follower_lacks_indexes,
+  backup_refused,
 
   setting_pending,
   setting_overridden,

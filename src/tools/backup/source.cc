@@ -91,6 +91,9 @@ Status BackupSource::check_identity(Client& server, const resp::Value& nodes) {
   }
   const std::string refusal = address + " is not a member of the cluster at which the backup began";
   if (!options_.follows) return Error{Errc::invalid_argument, refusal};
+  // The server raises the alert. A learnt address may belong to somebody else's server by now.
+  if (!is_fallback(server.address()))
+    static_cast<void>(server.call({"REPLCONF", "backup-refused", "1"}));
   // The error is not final, because the right source may answer later or at another address.
   return Error{
       Errc::io,

@@ -67,6 +67,10 @@ void handle_replconf(NodeContext& context) {
     if (command::is(name, "ack"))
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
     if (command::is(name, "getack")) return;
+    if (command::is(name, "backup-refused")) {
+      followers.note_refusing_backup();
+      continue;
+    }
     if (command::is(name, "cluster-id")) {
       const member::Member* const cluster = context.node().runtime.cluster();
       if (cluster != nullptr && cluster->map().id == value)

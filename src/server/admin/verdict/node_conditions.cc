@@ -162,7 +162,8 @@ void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
                           counted(count, "subscriber")));
 }
 
-void find_older_standby(Modules& node, RaisedConditions& found) {
+void find_follower_faults(Modules& node, RaisedConditions& found) {
+  if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
   const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
   if (!standby) return;
   found.raise(Condition::follower_lacks_indexes,
@@ -223,7 +224,7 @@ RaisedConditions node_conditions(Modules& node) {
     find_limits(node, found);
     find_index_faults(node.storage.indexing(), found);
     find_certificates(node, found);
-    if (node.followers != nullptr) find_older_standby(node, found);
+    if (node.followers != nullptr) find_follower_faults(node, found);
     if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
   });
   return found;

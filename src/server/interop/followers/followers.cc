@@ -1,5 +1,6 @@
 #include "server/interop/followers/followers.h"
 
+#include "base/units.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
@@ -79,6 +80,16 @@ std::optional<FollowerStatus> Followers::lacking_indexes() const {
     }
   }
   return std::nullopt;
+}
+
+void Followers::note_refusing_backup() {
+  // Between two retries here, the backup may time out at the addresses of its former source.
+  constexpr uint64_t kRetryGapMaxNs = uint64_t{180} * kNsPerSecond;
+  refused_until_ns_ = parts_.runtime.env().clock.monotonic_ns() + kRetryGapMaxNs;
+}
+
+bool Followers::has_refusing_backup() const {
+  return refused_until_ns_ != 0 && parts_.runtime.env().clock.monotonic_ns() < refused_until_ns_;
 }
 
 void Followers::report_tables(TableSizes& tables) const {

@@ -40,6 +40,10 @@ class Followers {
   // Returns a standby of this node that can't hold the indexes, if there are any.
   [[nodiscard]] std::optional<FollowerStatus> lacking_indexes() const;
 
+  // A continuous backup of another server says so at each of its retries.
+  void note_refusing_backup();
+  [[nodiscard]] bool has_refusing_backup() const;
+
   [[nodiscard]] FollowerStats& stats() { return stats_; }
 
   void report_tables(TableSizes& tables) const;
@@ -54,6 +58,7 @@ class Followers {
   FollowerReports reports_;
   std::map<SessionId, FollowerHandshake> handshakes_;
   std::map<SessionId, Follower> followers_;
+  uint64_t refused_until_ns_ = 0;
 };
 
 }  // namespace quoris::server
