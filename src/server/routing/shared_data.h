@@ -145,7 +145,7 @@ class SharedData final : private member::Journal {
   std::unique_ptr<SpoolService> spools_;
   std::unique_ptr<SearchService> search_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
-  SplitProgress split_progress_{runtime_, storage_, connections_, *this};
+  SplitProgress split_progress_{runtime_, storage_, connections_, exec_, *this};
 };
 
 }  // namespace quoris::server

@@ -7,6 +7,8 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/exec/search/search_calls.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/room_meter.h"
 #include "server/storage/storage.h"
@@ -83,7 +85,9 @@ bool SplitProgress::has_completed_phase() const {
     case SplitPhase::none:
       break;
     case SplitPhase::preparing:
-      return is_prepared_;
+      // An EXEC that awaits an index build is an open request, and would outlast the hold.
+      return is_prepared_ && (exec_.search().waits().size() == 0 ||
+                              QUORIS_PLANTED("split: the hold begins beside a waiting EXEC"));
     case SplitPhase::holding:
       if (QUORIS_PLANTED("split: a hold ignores open requests")) return true;
       return runtime_.split_gate() == SplitGate::holding && shared_.replication().is_drained() &&

@@ -17,14 +17,20 @@
 namespace quoris::server {
 
 class Connections;
+class Exec;
 class Runtime;
 class SharedData;
 class Storage;
 
 class SplitProgress {
  public:
-  SplitProgress(Runtime& runtime, Storage& storage, Connections& connections, SharedData& shared)
-      : runtime_(runtime), storage_(storage), connections_(connections), shared_(shared) {}
+  SplitProgress(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+                SharedData& shared)
+      : runtime_(runtime),
+        storage_(storage),
+        connections_(connections),
+        exec_(exec),
+        shared_(shared) {}
 
   void before_fork();
   // Called after the data path has got the map, and before the turn's commands.
@@ -44,6 +50,7 @@ class SplitProgress {
   Runtime& runtime_;
   Storage& storage_;
   Connections& connections_;
+  Exec& exec_;
   SharedData& shared_;
   LogIndex map_version_{0};
   topology::SplitState state_;  // as of that version

@@ -47,5 +47,26 @@ TEST_CASE("index waits: a forwarded EXEC outlasts the request timeout", "[sim][s
   });
 }
 
+TEST_CASE("index waits: a split waits for a forwarded EXEC, and pauses nobody", "[sim][stories]") {
+  tell("split: the hold begins beside a waiting EXEC", [] {
+    ScriptedCluster cluster({.tiny_limit = "search: tiny slices", .is_unsplit = true});
+    Connection& client = cluster.connect(kCoordinator);
+    Connection& other = cluster.connect(kCoordinator);
+    other.expect(kFill, "nil");
+    bool is_served = false;
+    cluster.with_fault_point("search: background work is slow", [&] {
+      other.expect(kCreate, "OK");
+      client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
+      cluster.begin_split();
+      cluster.run();
+      other.send("INCR n");
+      is_served = other.has_reply();
+    });
+    if (!is_served) return false;
+    cluster.await_split();
+    return client.replies() == "OK, QUEUED, QUEUED, 2 2000";
+  });
+}
+
 }  // namespace
 }  // namespace quoris::sim::stories::index_waits_test
