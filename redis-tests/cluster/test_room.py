@@ -28,7 +28,7 @@ class Room(ClusterTest):
         cluster.wait(lambda: "in_sync=1" in small.info("replication")["replicas_here"],
                      "it has the replica", JOIN_S)
 
-    def test_a_split_needs_memory_for_its_tables(self):
+    def too_full_to_split(self):
         cluster = self.cluster(1, "--appendonly", "no", "--memory-limit", "64mb",
                                "--maxmemory", "41mb")
         node, = cluster.nodes
@@ -38,5 +38,15 @@ class Room(ClusterTest):
         while not node.reply("SET", f"filler{len(fillers)}", bytes(60_000)).startswith("-OOM"):
             fillers.append(f"filler{len(fillers)}")
         self.assertRegex(node.reply("CLUSTER", "SPLIT"), r"lacks \d+ bytes of memory")
+        return cluster, node, fillers
+
+    def test_a_full_cache_evicts_for_its_split(self):
+        _, node, _ = self.too_full_to_split()
+        node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random")
+        self.assertEqual(node.ask("CLUSTER", "SPLIT"), "OK")
+        self.assertGreater(node.call("DBSIZE"), 100_000)
+
+    def test_a_split_needs_memory_for_its_tables(self):
+        cluster, node, fillers = self.too_full_to_split()
         node.call("DEL", *fillers)
         cluster.wait(lambda: node.call("CLUSTER", "SPLIT"), "it splits", KNOWN_S)

@@ -22,6 +22,8 @@ namespace {
 // A step of the preparation takes about half a millisecond.
 constexpr size_t kPreparedKeysPerStep = 4'000;
 constexpr uint64_t kPreparationPauseUs = 1'000;
+// Evicted keys leave fragments and buffers behind, which take a moment to go.
+constexpr uint64_t kSplitRoomPauseUs = 1'000'000;
 
 }  // namespace
 
@@ -58,6 +60,7 @@ void SplitProgress::follow_map() {
   phase_began_us_ = now_us();
   if (state_.phase != SplitPhase::none) return schedule_preparation(0);
   is_prepared_ = false;
+  storage_.resident_memory().reserve_for_split(0);
   if (topology::is_unsplit(map)) storage_.store().cancel_split();
 }
 
@@ -109,8 +112,8 @@ void SplitProgress::prepare(const TimeShare& share) {
   is_preparation_scheduled_ = false;
   store::Store& store = storage_.store();
   if (state_.phase == SplitPhase::none || !store.can_split()) return;
-  if (!is_prepared_ && split_shortage(storage_) > 0) {
-    return schedule_preparation(member::timing().tick_us);
+  if (!is_prepared_ && !make_room_for_split(runtime_, storage_)) {
+    return schedule_preparation(kSplitRoomPauseUs);
   }
   do {
     is_prepared_ = store.prepare_split(kPreparedKeysPerStep);

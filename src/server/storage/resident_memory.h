@@ -11,6 +11,7 @@
 // The reserve must not cause -OOM, so it shrinks with the keys that the policy may evict.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace quoris::server {
@@ -32,10 +33,13 @@ class ResidentMemory {
   void tick();
 
   // Returns the part of `maxmemory` that eviction keeps free.
-  [[nodiscard]] uint64_t reserve() const { return reserve_; }
+  [[nodiscard]] uint64_t reserve() const { return std::max(reserve_, split_reserve_); }
+
+  // Keeps at least this much free, for the tables that a split prepares.
+  void reserve_for_split(uint64_t bytes) { split_reserve_ = bytes; }
 
   // Gives the reserve up until it is next computed. Called when no key can be evicted for it.
-  void release_reserve() { reserve_ = 0; }
+  void release_reserve() { reserve_ = split_reserve_ = 0; }
 
  private:
   [[nodiscard]] bool keeps_reserve() const;
@@ -46,6 +50,7 @@ class ResidentMemory {
   Storage& storage_;
   uint64_t checked_turnover_ = 0;
   uint64_t reserve_ = 0;
+  uint64_t split_reserve_ = 0;
   uint64_t counted_before_ = UINT64_MAX;  // Storage::counted_memory() after the last turn
   uint64_t peak_ = 0;                     // the most that a turn has added to that, in this period
   uint64_t earlier_peak_ = 0;             // the same in the previous period

@@ -90,6 +90,28 @@ void measure_limits(Runtime& runtime, Storage& storage, topology::RoomReport& re
   }
 }
 
+uint64_t missing_for_split(Storage& storage) {
+  // Smaller tables fit into the working memory.
+  constexpr uint64_t kUncheckedBytes = 256 << 10;
+  store::Store& store = storage.store();
+  if (!store.can_split()) return 0;
+  // The new tables take about as much as the present ones.
+  uint64_t tables = 0;
+  for (const DbIndex db : store.created()) tables += store.db(db).table_memory();
+  const uint64_t needed = net_growth(tables, store.split_memory());
+  if (needed < kUncheckedBytes) return 0;
+  const uint64_t for_clients = std::min(storage.budget().ceiling() / 64, 64 * kMiB);
+  return storage.budget().shortage(needed + for_clients);
+}
+
+// A split leaves two thirds of `maxmemory` in use, and half of the keys that could be evicted.
+uint64_t evictable_for_split(Runtime& runtime, Storage& storage) {
+  topology::DataSize all;
+  for (const topology::DataSize& size : measure_partitions(runtime, storage)) all += size;
+  return std::min(net_growth(all.memory, all.unevictable) / 2,
+                  net_growth(storage.counted_memory(), runtime.values().maxmemory / 3 * 2));
+}
+
 }  // namespace
 
 topology::RoomReport measure_room(Runtime& runtime, Storage& storage) {
@@ -105,24 +127,25 @@ topology::RoomReport measure_room(Runtime& runtime, Storage& storage) {
   report.set_sizes(std::move(replicas));
   report.partitions = static_cast<uint32_t>(sizes.size());
   report.overhead = net_growth(storage.data_memory(), report.stored);
-  report.split_shortage = split_shortage(storage);
+  report.split_shortage = split_shortage(runtime, storage);
   report.has_stopped_replicas = runtime.conditions().has(Condition::replica_memory_full);
   measure_limits(runtime, storage, report);
   return report;
 }
 
-uint64_t split_shortage(Storage& storage) {
-  // Smaller tables fit into the working memory.
-  constexpr uint64_t kUncheckedBytes = 256 << 10;
-  store::Store& store = storage.store();
-  if (!store.can_split()) return 0;
-  // The new tables take about as much as the present ones.
-  uint64_t tables = 0;
-  for (const DbIndex db : store.created()) tables += store.db(db).table_memory();
-  const uint64_t needed = net_growth(tables, store.split_memory());
-  if (needed < kUncheckedBytes) return 0;
-  const uint64_t for_clients = std::min(storage.budget().ceiling() / 64, 64 * kMiB);
-  return storage.budget().shortage(needed + for_clients);
+uint64_t split_shortage(Runtime& runtime, Storage& storage) {
+  const uint64_t missing = missing_for_split(storage);
+  return missing == 0 ? 0 : net_growth(missing, evictable_for_split(runtime, storage));
+}
+
+bool make_room_for_split(Runtime& runtime, Storage& storage) {
+  const uint64_t missing = missing_for_split(storage);
+  if (missing == 0) return true;
+  if (missing > evictable_for_split(runtime, storage)) return false;
+  const uint64_t unused = net_growth(runtime.values().maxmemory, storage.counted_memory());
+  ResidentMemory& memory = storage.resident_memory();
+  memory.reserve_for_split(std::max(memory.reserve(), unused + missing));
+  return false;
 }
 
 }  // namespace quoris::server

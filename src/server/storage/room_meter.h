@@ -15,7 +15,10 @@ class Storage;
 // Takes time in proportion to the keyspaces. REQUIRES: this node is a member, and has loaded.
 [[nodiscard]] topology::RoomReport measure_room(Runtime& runtime, Storage& storage);
 
-// Returns the memory that this node lacks for the rest of a split's preparation.
-[[nodiscard]] uint64_t split_shortage(Storage& storage);
+// Returns the memory that this node lacks for the rest of a split's preparation, even if it evicts.
+[[nodiscard]] uint64_t split_shortage(Runtime& runtime, Storage& storage);
+
+// Returns true if that rest fits now. Otherwise a cache begins to evict for it, if that is enough.
+[[nodiscard]] bool make_room_for_split(Runtime& runtime, Storage& storage);
 
 }  // namespace quoris::server

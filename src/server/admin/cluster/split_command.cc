@@ -56,9 +56,14 @@ void handle_cluster_split(NodeContext& context) {
     return context.reply().error(
         command::errors::change_refused(topology::split_obstacle(cluster->map(), false)));
   }
-  if (const uint64_t bytes = split_shortage(context.node().storage); bytes > 0) {
+  for (const topology::Member& one : cluster->map().members) {
+    const uint64_t bytes = one.number == cluster->number()
+                               ? split_shortage(context.node().runtime, context.node().storage)
+                               : cluster->split_shortage_of(one.number);
+    if (bytes == 0) continue;
     return context.reply().error(command::errors::change_refused(fmt::format(
-        "this node lacks {} bytes of memory for the split; raise memory-limit", bytes)));
+        "{} lacks {} bytes of memory for the split; raise its memory-limit, or delete keys",
+        one.name, bytes)));
   }
   const auto wait = std::make_shared<SplitWait>(SplitWait{.node = context.node()});
   const auto begin = [wait](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
