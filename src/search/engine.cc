@@ -50,7 +50,11 @@ void Engine::adopt(std::shared_ptr<const Catalog> catalog) {
 void Engine::follow_writes(Work& work) {
   refresh();
   state_->marks.apply(work);
-  if (!work.is_spent() && has_throttled_writers()) state_->indexes.link_vectors(work);
+  if (work.is_spent() || !has_throttled_writers()) return;
+  // In a cluster a request takes several turns, so work() does most of the linking between them.
+  Work linking(kStepsPerMs / 4);
+  state_->indexes.link_vectors(linking);
+  work.spend(linking.spent());
 }
 
 // Marks have a budget of their own, so that steady writes don't starve builds.
