@@ -16,6 +16,7 @@ void Build::add(size_t partition, const Index& index, const IndexedKeys& keys) {
 }
 
 void Build::sweep(Index& index, const IndexedKeys& keys, Work& work) {
+  put_queued(index, keys, work);
   while (!(sweeping_.empty() && unswept_.empty()) && !work.is_spent()) {
     if (sweeping_.empty()) {
       sweeping_.swap(unswept_);
@@ -36,6 +37,22 @@ void Build::advance(uint64_t cursor) {
   if (cursor == 0) cursors_.erase(cursors_.begin());
 }
 
+bool Build::enqueue(std::string_view key, Index& index, const IndexedKeys& keys, Work& work) {
+  constexpr size_t kQueuedKeysMax = 16;
+  queued_.reserve(kQueuedKeysMax);
+  queued_.emplace_back(key);
+  if (queued_.size() < kQueuedKeysMax) return false;
+  put_queued(index, keys, work);
+  return true;
+}
+
+void Build::put_queued(Index& index, const IndexedKeys& keys, Work& work) {
+  for (const std::string& key : std::exchange(queued_, {})) {
+    const store::Entry* const entry = keys.find(key);
+    if (entry != nullptr && !index.refusal()) index.put(*entry, work);
+  }
+}
+
 void Build::sweep_next(Index& index, const IndexedKeys& keys, Work& work) {
   constexpr size_t kStepsPerSweptDocument = 20;
   work.spend(kStepsPerSweptDocument);
@@ -50,7 +67,11 @@ void Build::sweep_next(Index& index, const IndexedKeys& keys, Work& work) {
 
 bool Build::is_done_in(const Scope& scope, const IndexedKeys& keys) const {
   const auto is_seen = [&](size_t partition) { return keys.is_in(scope, partition); };
-  return std::ranges::none_of(cursors_, [&](const auto& one) { return is_seen(one.first); }) &&
+  const auto partition_of = [&](std::string_view key) {
+    return keys.partition_of(key_slot::slot_of(key));
+  };
+  return std::ranges::none_of(queued_, is_seen, partition_of) &&
+         std::ranges::none_of(cursors_, [&](const auto& one) { return is_seen(one.first); }) &&
          std::ranges::none_of(sweeping_, is_seen) && std::ranges::none_of(unswept_, is_seen);
 }
 

@@ -10,7 +10,10 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "search/engine/indexed_keys.h"
 #include "search/index/index.h"
@@ -23,15 +26,19 @@ class Build {
 
   // Starts the partition over if it was added before.
   void add(size_t partition, const Index& index, const IndexedKeys& keys);
+  // Also puts the queued keys.
   void sweep(Index& index, const IndexedKeys& keys, Work& work);
 
-  // Returns nothing if a sweep comes first, or the build is done.
+  // Returns nothing if a sweep comes first, or all keys are scanned.
   [[nodiscard]] std::optional<Position> next_scan() const;
-  // Records that the keys from next_scan() to this cursor were put. 0 is the partition's end.
+  // Records that the keys from next_scan() to this cursor were scanned. 0 is the partition's end.
   void advance(uint64_t cursor);
 
+  // Puts a scanned key later, in a row with others. Returns true if it has put such a row.
+  bool enqueue(std::string_view key, Index& index, const IndexedKeys& keys, Work& work);
+
   [[nodiscard]] bool is_done() const {
-    return cursors_.empty() && sweeping_.empty() && unswept_.empty();
+    return cursors_.empty() && sweeping_.empty() && unswept_.empty() && queued_.empty();
   }
 
   [[nodiscard]] bool is_done_in(const Scope& scope, const IndexedKeys& keys) const;
@@ -39,11 +46,13 @@ class Build {
   [[nodiscard]] double progress(const IndexedKeys& keys) const;
 
  private:
+  void put_queued(Index& index, const IndexedKeys& keys, Work& work);
   void sweep_next(Index& index, const IndexedKeys& keys, Work& work);
 
   std::map<size_t, uint64_t> cursors_;  // of the partitions to scan
   std::set<size_t> sweeping_;           // the partitions of the current pass over all documents
   std::set<size_t> unswept_;            // and those of the next pass
+  std::vector<std::string> queued_;
   DocId next_swept_ = kNoDoc;
   DocId last_swept_ = kNoDoc;
 };

@@ -192,6 +192,7 @@ bool IndexSet::run_build(LiveIndex& index, Work& work) {
   while (index.build().next_scan() && !work.is_spent() && !index.index().refusal()) {
     scan_alone(IndexedKeys(store_), index, work);
   }
+  if (!work.is_spent()) index.sweep(work);  // for the keys that the scan has queued
   check_builds(std::array{&index}, before);
   return find(*schema) != nullptr;
 }

@@ -78,7 +78,14 @@ void LiveIndex::sweep(Work& work) {
 }
 
 void LiveIndex::put_scanned(const store::Entry& entry, Work& work) {
-  has_scanned_ = index_.put(entry, work) || has_scanned_;
+  // Many indexes don't fit into the CPU's cache together, which doubles the cost of small documents.
+  constexpr size_t kCachedBuildsMax = 32;
+  constexpr size_t kQueuedEntryBytesMax = 512;
+  const bool is_queued = workload_.building.members().size() > kCachedBuildsMax &&
+                         entry.memory() <= kQueuedEntryBytesMax;
+  const bool has_changed =
+      is_queued ? build_.enqueue(entry.key(), index_, keys_, work) : index_.put(entry, work);
+  has_scanned_ = has_scanned_ || has_changed;
 }
 
 void LiveIndex::advance_build(uint64_t cursor) {
