@@ -23,7 +23,12 @@ LogTail EndMark::compare(LogRange run) const {
   }
   if (words_->load(kBegin) != raw(run.begin)) return LogTail::unknown;
   if (QUORIS_PLANTED("files: a shortened log counts as complete")) return LogTail::complete;
-  return raw(run.end) < words_->load(kEnd) ? LogTail::shortened : LogTail::complete;
+  return is_beyond(run) ? LogTail::shortened : LogTail::complete;
+}
+
+bool EndMark::is_beyond(LogRange run) const {
+  return words_ != nullptr && words_->load(kBegin) == raw(run.begin) &&
+         raw(run.end) < words_->load(kEnd);
 }
 
 void EndMark::begin(LogRange run) {

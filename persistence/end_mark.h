@@ -2,7 +2,7 @@
 //
 // The log can't tell a write that a kill has torn, which nobody has acknowledged, from a file that
 // has lost its end. The mark can, because it is set before a write is acknowledged. It is never
-// fsynced, so it says nothing after a reboot.
+// fsynced, so after a reboot it can't show that the log is complete.
 //
 // The file holds three 64-bit numbers: its own origin, the log's end at the start of the run,
 // and the written end. The second one exposes a later run of a release that keeps no mark.
@@ -35,6 +35,9 @@ class EndMark {
   // `run` reaches from the log's end at the last start to its recovered end. REQUIRES: the machine
   // has not rebooted since that start.
   [[nodiscard]] LogTail compare(LogRange run) const;
+
+  // Returns true if that run has written more than was recovered. Valid after a reboot too.
+  [[nodiscard]] bool is_beyond(LogRange run) const;
 
   // Replaces the mark with that of the current run.
   void begin(LogRange run);

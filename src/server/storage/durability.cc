@@ -204,18 +204,22 @@ bool Durability::judge_log_tail() {
     return false;
   }
   const persistence::Identity& last_run = directory_->identity();
+  const persistence::LogRange run{.begin = last_run.durable_end, .end = report_->log.end};
   if (directory_->is_same_boot() && !last_run.clean_end && !directory_->was_unlogged()) {
-    report_->tail = end_mark_.compare({.begin = last_run.durable_end, .end = report_->log.end});
+    report_->tail = end_mark_.compare(run);
   } else if (last_run.awaited == persistence::Awaited::synced && !report_->log.torn_has_good &&
              !QUORIS_PLANTED("loss: a torn write counts under appendfsync always")) {
     // A power cut tears only a write whose fsync had not ended, and so was not acknowledged.
-    report_->tail = persistence::LogTail::complete;
+    // The mark of such a write has hardly ever reached the disk, so one that has indicates damage.
+    const bool is_damaged =
+        end_mark_.is_beyond(run) && !QUORIS_PLANTED("loss: a reboot hides a damaged tail");
+    report_->tail = is_damaged ? persistence::LogTail::shortened : persistence::LogTail::complete;
   }
   if (report_->tail == persistence::LogTail::shortened) {
     runtime_.log().write(
         LogLevel::warning,
-        "the append-only log is shorter than this node left it, although the machine has not "
-        "rebooted. The node needs the other replicas for the missing writes. Check the disk");
+        "the append-only log is shorter than this node left it. The node needs the other replicas "
+        "for the missing writes. Check the disk");
   }
   return true;
 }

@@ -150,6 +150,23 @@ TEST_CASE("shared data: under `always` a write that a power cut tears is no loss
   CHECK_FALSE(cluster.reported_loss());
 }
 
+TEST_CASE("shared data: under `always` a surviving end mark exposes a damaged tail", "[server]") {
+  fails_with("loss: a reboot hides a damaged tail");
+  const size_t lost_bytes = GENERATE(1U, 0U);
+  Cluster cluster;
+  cluster.machine.set("appendfsync", "always");
+  cluster.start();
+  cluster.write(1);
+  sim::SimDisk& disk = cluster.machine.disk();
+  const std::string path = fmt::format("{}/quoris.written", DurableMachine::kDirectory);
+  const std::string mark = disk.content(path).value();
+  cluster.crash();
+  disk.put(path, mark);
+  disk.cut_off(log_file(disk), disk.content(log_file(disk)).value().size() - lost_bytes);
+  cluster.start();
+  CHECK(cluster.reported_loss() == (lost_bytes > 0));
+}
+
 TEST_CASE("shared data: under `always` a broken start neither adds nor hides a loss", "[server]") {
   fails_with("loss: a broken start counts under appendfsync always");
   for (const bool was_always : {true, false}) {
