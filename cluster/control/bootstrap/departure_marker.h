@@ -1,4 +1,4 @@
-// Empty marker files that tell a start script that a data directory's node is no longer a member.
+// Marker files that tell a start script that a data directory's node is no longer a member.
 //
 // Membership is decided by the cluster map. A marked directory never rejoins because of damage.
 #pragma once
