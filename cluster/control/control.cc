@@ -242,6 +242,7 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
 
 void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
   if (phase_ != Phase::member) return;
+  fork_alarm_->on_query(query);
   const membership::Member* const seen = gossip_->find(query.number);
   const uint64_t down_us =
       seen != nullptr && seen->is_down() ? context_.now_us() - seen->since_us : 0;

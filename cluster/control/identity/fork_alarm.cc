@@ -4,6 +4,7 @@
 
 #include "base/conditions/table.h"
 #include "base/planted.h"
+#include "base/text.h"
 
 namespace quoris::control {
 
@@ -23,12 +24,28 @@ void ForkAlarm::on_refused(const bus::RefusalReport& report) {
       now_us;
 }
 
+void ForkAlarm::on_query(const RejoinQuery& query) {
+  if (!query.name.ends_with(kDivergedSuffix) ||
+      QUORIS_PLANTED("restore: only the diverged node reports it"))
+    return;
+  quarantined_ =
+      quote_for_display(query.name.substr(0, query.name.size() - kDivergedSuffix.size()));
+  reported_us_ = context_.now_us();
+}
+
 void ForkAlarm::run() {
-  if (refusals_.empty()) return;
+  if (refusals_.empty() && quarantined_.empty()) return;
+  if (reported_us_ + kRefusalMemoryUs < context_.now_us()) quarantined_.clear();
   std::erase_if(refusals_, [now_us = context_.now_us()](const auto& entry) {
     return entry.second.last_us + kRefusalMemoryUs < now_us;
   });
   context_.conditions.clear(Condition::history_diverged);
+  if (!quarantined_.empty()) {
+    context_.conditions.raise(
+        Condition::history_diverged,
+        fmt::format("node {} is in quarantine, and may hold writes that the cluster lacks",
+                    quarantined_));
+  }
   for (const auto& [peer, refusals] : refusals_) {
     if (refusals.last_us < refusals.first_us + kRefusalMemoryUs) continue;
     context_.conditions.raise(Condition::history_diverged,

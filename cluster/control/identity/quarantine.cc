@@ -7,6 +7,7 @@
 #include "base/conditions/table.h"
 #include "base/planted.h"
 #include "cluster/control/bootstrap/start_decision.h"
+#include "cluster/control/identity/fork_alarm.h"
 #include "cluster/control/identity/set_aside.h"
 
 namespace quoris::control {
@@ -49,7 +50,9 @@ Status Quarantine::load(const StartConfig& config) {
   }
   cause_ = config.mode.kind;
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
+  if (QUORIS_PLANTED("restore: a diverged node rejoins")) cause_ = StartMode::Kind::outdated;
   if (cause_ == StartMode::Kind::diverged) {
+    query_.name += kDivergedSuffix;
     context_.conditions.raise(Condition::history_diverged,
                               "this node is in quarantine: " + config.mode.cause);
     context_.conditions.raise(Condition::joining, "this node waits for an operator");
@@ -71,15 +74,15 @@ Status Quarantine::load(const StartConfig& config) {
 
 bool Quarantine::run() {
   due_us_ = context_.now_us() + kRejoinRoundUs;
-  if (cause_ == StartMode::Kind::diverged && !QUORIS_PLANTED("restore: a diverged node rejoins"))
-    return false;
-  std::string obstacle = cluster_obstacle();
-  if (obstacle.empty()) {
-    const Status committed = commit();
-    if (committed) return true;
-    obstacle = committed.error().message;
+  if (cause_ != StartMode::Kind::diverged) {
+    std::string obstacle = cluster_obstacle();
+    if (obstacle.empty()) {
+      const Status committed = commit();
+      if (committed) return true;
+      obstacle = committed.error().message;
+    }
+    report(obstacle);
   }
-  report(obstacle);
   answers_.clear();
   ++query_.round;
   peers_.update_bus();

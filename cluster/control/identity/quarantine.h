@@ -2,7 +2,7 @@
 //
 // It connects as a guest under a temporary identity, so it neither votes nor counts as alive. It
 // changes no file until the leader and all primaries agree, in one round and on one map version.
-// A node whose history has diverged never asks them.
+// A node whose history has diverged only reports to them.
 #pragma once
 
 #include <map>

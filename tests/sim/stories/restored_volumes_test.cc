@@ -89,6 +89,18 @@ TEST_CASE("restores: an outvoted primary stays in quarantine", "[sim][stories]")
        [] { return RestoredVolume("always").quarantines(kPrimaryX); });
 }
 
+TEST_CASE("restores: members report a diverged node while it runs", "[sim][stories]") {
+  tell("restore: only the diverged node reports it", [] {
+    RestoredVolume story("always");
+    REQUIRE(story.quarantines(kPrimaryX));
+    const auto& conditions = story.machine(kCoordinator).control()->conditions();
+    if (!conditions.has(Condition::history_diverged)) return false;
+    story.machine(kPrimaryX).kill();
+    story.cluster.run(5'500);
+    return !conditions.has(Condition::history_diverged);
+  });
+}
+
 TEST_CASE("restores: a recorded loss lets a replica discard committed writes", "[sim][stories]") {
   tell("restore: a recorded loss explains nothing", [] {
     RestoredVolume story("always");
