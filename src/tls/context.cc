@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/text.h"
 
 namespace quoris::tls {
@@ -291,7 +292,7 @@ Status TlsContext::load(const TlsOptions& options) {
   }
   auto client = new_client_context(options);
   if (!client) return client.error();
-  if (options.must_accept_itself) {
+  if (options.must_accept_itself && !QUORIS_PLANTED("tls: a reload takes any certificate")) {
     const KeyPairNames& names = options.client.cert_file.empty() ? kServerNames : kClientNames;
     Status valid = verify_certificate_of(server.get(), kServerNames.cert, X509_PURPOSE_SSL_SERVER);
     if (valid) valid = verify_certificate_of(client->get(), names.cert, X509_PURPOSE_SSL_CLIENT);

@@ -8,8 +8,10 @@
 #include "rdb/file_writer.h"
 #include "rdb/value_writer.h"
 #include "resp/request_reader.h"
+#include "tests/fails_with.h"
 #include "tests/persistence/snapshot_bench.h"
 #include "tools/backup/archive.h"
+#include "tools/backup/source.h"
 #include "tools/common/filler.h"
 
 namespace quoris::tools::restore {
@@ -273,6 +275,33 @@ TEST_CASE("target: missing keys are a failure unless other clients explain them"
   CHECK(outcome("") == "failed: the target differs in 50 of 50 keys, and had no other client");
   CHECK(outcome("run_id:new") == "failed: the target lacks 50 of 50 keys: a:1 has restarted");
   CHECK_THAT(outcome("evicted_keys:7"), Catch::Contains("lacks 50 of 50 keys: a:1 has evicted 7"));
+}
+
+TEST_CASE("backup source: a restart needs consent to follow another cluster", "[restore]") {
+  fails_with("loss: a restarted backup follows any source");
+  const auto accepts = [](const std::string& earlier_id, const std::string& consent) {
+    TargetBench bench;
+    bench.server.answer = [](const FakeServer::Command& command) {
+      return command[0] == "INFO" ? "$18\r\n\r\ncluster_id:new\r\n\r\n" : "*0\r\n";
+    };
+    const BackupEnvironment environment{.disk = bench.bench.env.disk(),
+                                        .edge = bench.target.edge(),
+                                        .standard_output = {},
+                                        .settings = {},
+                                        .print = {}};
+    BackupOptions options;
+    options.server.client.addresses = {{.host = "a", .port = 1}};
+    options.is_data_only = true;
+    options.new_source = consent;
+    BackupSource source(environment, options);
+    source.resume({.cluster_id = earlier_id});
+    Manifest manifest;
+    return source.read_metadata(manifest).has_value();
+  };
+  CHECK(accepts("new", ""));
+  CHECK(accepts("old", "new"));
+  CHECK_FALSE(accepts("old", ""));
+  CHECK_FALSE(accepts("old", "another"));
 }
 
 }  // namespace

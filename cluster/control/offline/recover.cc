@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/control/bootstrap/backup_marker.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
@@ -206,7 +207,8 @@ std::string describe_holdings(const Holdings& holdings) {
 }
 
 Status check_holdings(const Holdings& holdings, RequiredReplicas required) {
-  if (required != RequiredReplicas::none && holdings.whole + holdings.incomplete == 0) {
+  if (required != RequiredReplicas::none && holdings.whole + holdings.incomplete == 0 &&
+      !QUORIS_PLANTED("loss: a spare is recovered")) {
     return Error{Errc::not_found,
                  "this node has no replica, so nothing was changed. Recover another node, or "
                  "accept a cluster without data with --empty"};

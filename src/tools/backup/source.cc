@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/text.h"
 #include "tools/backup/metadata.h"
 #include "tools/common/replies.h"
@@ -19,6 +20,7 @@ BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOpt
 }
 
 void BackupSource::resume(const KnownMembers& earlier) {
+  if (QUORIS_PLANTED("loss: a restarted backup follows any source")) return;
   known_.ids = earlier.ids;
   known_.cluster_id = earlier.cluster_id;
   if (earlier.from != known_.from) return;

@@ -15,6 +15,7 @@
 #include "persistence/data_directory.h"
 #include "sim/env/sim_env.h"
 #include "tests/cluster/topology/test_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control {
 
@@ -358,6 +359,20 @@ TEST_CASE("recover: a move that was under way counts as incomplete", "[control]"
     CHECK(survivor.text.find("Removed: " + name) != std::string::npos);
   }
   CHECK(survivor.text.find("Removed: node2") == std::string::npos);
+}
+
+TEST_CASE("recover: a node without replicas is refused", "[control]") {
+  fails_with("loss: a spare is recovered");
+  Survivor survivor(1);
+  ClusterMap& map = survivor.cluster.map;
+  const topology::Partition remote =
+      *std::ranges::find(map.partitions, nodes({1}), &topology::Partition::replicas);
+  std::ranges::fill(map.partitions, remote);
+  survivor.snapshot.data = topology::encode_map(map);
+  survivor.write();
+  const auto before = survivor.all_bytes();
+  CHECK_THAT(survivor.problem(), Catch::Contains("--empty"));
+  CHECK(survivor.all_bytes() == before);
 }
 
 TEST_CASE("recover: not while a node runs there", "[control]") {
