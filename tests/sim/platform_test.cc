@@ -40,6 +40,10 @@ TEST_CASE("platform: a volume is restored beside random faults", "[sim]") {
   CHECK(check_passes(options).faults[raw(FaultKind::partition)] > 0);
 }
 
+TEST_CASE("platform: an operator interferes with replacements", "[sim]") {
+  check_passes(one_round("replace", "4", "3", "operator"));
+}
+
 TEST_CASE("platform: a spare replaces a member in a crash loop", "[sim]") {
   check_passes(one_round("crash-loop", "1", "4"));
 }
@@ -85,7 +89,7 @@ TEST_CASE("platform: the search draws it with faults and memory limits", "[sim]"
   for (const char* part : {"power_cut", "fault points on", "memory-limit", "volatile-lru"}) {
     CHECK_THAT(drawn, Catch::Contains(part));
   }
-  CHECK_THAT(drawn, !Catch::Contains("remove_down"));
+  CHECK_THAT(drawn, !Catch::Contains("leave_and_fail"));
 }
 
 TEST_CASE("platform: it refuses a follower", "[sim]") {

@@ -27,13 +27,20 @@ bool leaves_log_intact(FaultKind kind) {
          std::ranges::count(kOthers, kind) > 0;
 }
 
+bool leaves_member_up(FaultKind kind) {
+  using enum FaultKind;
+  return kind == slow_link || kind == hand_over || kind == reset;
+}
+
+bool is_operator_command(FaultKind kind) {
+  using enum FaultKind;
+  return kind == cancel_wish || kind == remove_down || kind == any_command;
+}
+
 }  // namespace
 
-bool needs_operator(FaultKind kind) {
-  using enum FaultKind;
-  constexpr std::array kCommands = {blackout,       crash_in_move, cancel_wish,
-                                    leave_and_fail, remove_down,   any_command};
-  return row_of(kind).target == FaultTarget::members || std::ranges::count(kCommands, kind) > 0;
+bool changes_machines(FaultKind kind) {
+  return row_of(kind).target == FaultTarget::members || kind == FaultKind::leave_and_fail;
 }
 
 FleetFaults::FleetFaults(const Scenario::Context& context, World& site, Fleet& fleet)
@@ -54,6 +61,7 @@ FleetFaults::FleetFaults(const Scenario::Context& context, World& site, Fleet& f
 void FleetFaults::begin_burst() {
   if (!driver_) return;
   spares_logs_ = false;
+  spares_members_ = false;
   fault_points_.set_paused(false);
   const uint64_t duration_us = rng_.between(kStrikeMaxUs, kBurstMaxUs);
   stay_active_for(duration_us);
@@ -65,12 +73,19 @@ void FleetFaults::begin_burst() {
   pending_.push_back(queue.schedule(duration_us, [this] { end_burst(); }));
 }
 
+void FleetFaults::spare_members() {
+  spares_members_ = true;
+  fault_points_.set_paused(true);
+}
+
 void FleetFaults::end_burst() {
   fault_points_.set_paused(true);
   for (const EventId event : std::exchange(pending_, {})) site_.queue().cancel(event);
 }
 
 void FleetFaults::play(FaultDriver::Planned fault) {
+  if (spares_members_ && !leaves_member_up(fault.kind)) fault.kind = FaultKind::slow_link;
+  if (is_operator_command(fault.kind)) return operate(fault);
   if (spares_logs_ && !leaves_log_intact(fault.kind)) fault.kind = FaultKind::kill;
   if (!leaves_log_intact(fault.kind)) fleet_.note_risked_log();
   const std::vector<Machine*>& members = fleet_.members();
@@ -78,7 +93,23 @@ void FleetFaults::play(FaultDriver::Planned fault) {
     fault.node = members[fault.node % members.size()]->index();
   QUORIS_REACHED("platform: a random fault meets an action");
   stay_active_for(kStrikeMaxUs + fault.lasts_us);
-  driver_->begin(fault);
+  if (fault.kind == FaultKind::crash_in_move) operator_.undo_at(active_until_us_);  // its weight
+  if (fault.kind != FaultKind::blackout) return driver_->begin(fault);
+  // The driver would wait for a proposal, which nobody makes here.
+  fault.kind = FaultKind::power_cut;
+  for (const Machine* member : members) {
+    fault.node = member->index();
+    driver_->begin(fault);
+  }
+}
+
+void FleetFaults::operate(const FaultDriver::Planned& fault) {
+  QUORIS_REACHED("platform: an operator's command meets an action");
+  const Machine& member = *fleet_.members()[rng_.below(fleet_.members().size())];
+  stay_active_for(kStrikeMaxUs + fault.lasts_us);
+  if (fault.kind == FaultKind::remove_down) return operator_.remove_deleted(member);
+  operator_.interfere(member);
+  operator_.undo_at(site_.now_us() + fault.lasts_us);
 }
 
 void FleetFaults::stay_active_for(uint64_t duration_us) {

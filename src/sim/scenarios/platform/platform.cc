@@ -148,7 +148,7 @@ void Platform::crash_again(Machine& machine, NodeNumber node, size_t crashes_lef
 }
 
 void Platform::clone() {
-  faults_.end_burst();  // a copy may take the place of any original that restarts
+  faults_.spare_members();
   std::vector<Machine*> originals = shuffled_members();
   if (rng_.chance(300)) originals.resize(1);
   const bool announces_host = rng_.chance(500);

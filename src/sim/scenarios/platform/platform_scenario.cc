@@ -266,7 +266,7 @@ void configure_fleet(SimRng& rng, SimOptions& options) {
 void configure_fleet_faults(SimRng& rng, SimOptions& options) {
   const bool is_mixed = options.scenarios.front() == "platform" || !options.is_given("scenario");
   if (!options.is_given("faults") && (!is_mixed || rng.chance(300))) options.fault_kinds.clear();
-  std::erase_if(options.fault_kinds, &needs_operator);
+  std::erase_if(options.fault_kinds, &changes_machines);
   options.fault_gap_us *= 2;
   // Fault points may slow a resync to 100 KB a second, which is too slow for that much data.
   if (!options.fault_kinds.empty() && !has_platform_flag(options, "memory-limit")) return;
