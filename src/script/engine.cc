@@ -34,9 +34,12 @@ void Engine::touch(Scripts::iterator script) {
 
 const Script* Engine::find(std::string_view sha1) {
   if (sha1.size() != kSha1Size) return nullptr;
-  std::array<char, kSha1Size> name = {};
-  std::ranges::transform(sha1, name.begin(), lower);
-  const auto found = by_sha1_.find({name.data(), name.size()});
+  auto found = by_sha1_.find(sha1);
+  if (found == by_sha1_.end()) {
+    std::array<char, kSha1Size> name = {};
+    std::ranges::transform(sha1, name.begin(), lower);
+    found = by_sha1_.find({name.data(), name.size()});
+  }
   if (found == by_sha1_.end()) return nullptr;
   touch(found->second);
   return &*found->second;

@@ -98,13 +98,9 @@ void poll_host(lua_State* lua) {
   lua_error(lua);
 }
 
-void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
-  Context& all = *static_cast<Context*>(context);
-  if (new_size == 0) {
-    std::free(block);
-    all.used -= old_size;
-    return nullptr;
-  }
+// Not inlined, so that a free needs no stack frame.
+[[gnu::noinline]] static void* resize_lua_block(Context& all, void* block, size_t old_size,
+                                                size_t new_size) {
   if (new_size > old_size) {
     const size_t growth = new_size - old_size;
     if (all.used + growth > all.limit && all.is_limited) {
@@ -120,6 +116,15 @@ void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
   const bool is_watched = all.host != nullptr && !all.is_killed;
   if (new_size >= kLarge && is_watched) watch(all.lua, all, 1);
   return given;
+}
+
+void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
+  Context& all = *static_cast<Context*>(context);
+  if (new_size > 0) return resize_lua_block(all, block, old_size, new_size);
+  if (block == nullptr) return nullptr;  // Lua does this for each new table
+  all.used -= old_size;
+  std::free(block);
+  return nullptr;
 }
 
 Interpreter::Interpreter(std::string_view redis_version) : redis_version_(redis_version) { open(); }
