@@ -127,6 +127,19 @@ class SpecialCases(FollowingTest):
         self.assert_same(standby, source)
         self.assertEqual(full_syncs([source]), 1)
 
+    def test_a_cache_keeps_room_for_the_large_writes_that_it_has_seen(self):
+        source, = self.site("--memory-limit", "192mb", "--maxmemory", "75%", *EVICTING)
+        follower = self.redis()
+        follow(follower, source)
+        call(source, "SET", "large", bytes(5 * MB))
+        wait_until(lambda: info_of(source, "memory")["mem_budget_reserve"]
+                   .startswith(f"used={24 * MB},"), "it reserves a sixth", PATIENCE_S)
+        fill(source, 140)
+        catch_up(follower, source)
+        call(source, "SET", "large", bytes(5 * MB))
+        catch_up(follower, source)
+        self.assertEqual(full_syncs([source]), 1)
+
     def test_maxmemory_may_equal_the_memory_limit(self):
         limits = ("--memory-limit", "24mb", "--maxmemory", "24mb", *EVICTING)
         (source,), (standby,) = self.site(*limits), self.site(*limits)

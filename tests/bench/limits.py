@@ -6,8 +6,8 @@ large strings. Throughout, a client adds small strings, and changes the hash and
 in place. While a node is absent, all small strings are replaced.
 
 Each shape runs again with a standby and a continuous backup, which must need no second full copy.
-The large strings then have a fortieth of the limit, because making room for their journal entries
-would evict the hash. With many partitions they have a hundredth (docs/followers.md).
+The large strings then have a fortieth of the limit, because their journal entries must fit the
+cache's reserve. With many partitions they have a hundredth (docs/memory.md).
 
 A cell shows the highest peak of any node as a share of the limit, and the CPU time of the longest
 event loop turn during the background work. The limit is declared with `memory-limit`, and not

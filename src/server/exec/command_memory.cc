@@ -28,14 +28,14 @@ constexpr uint64_t kTextCopies = 2;
 // owner replace those in the request and the outbox.
 constexpr uint64_t kSpooledTextCopies = kTextCopies + 2;
 
+}  // namespace
+
 uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // A cluster's backlog copies the text with its mutations, but only if they fit.
   const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.limits().backlog;
   return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies) +
          (is_in_backlog ? 2 * bytes : 0);
 }
-
-}  // namespace
 
 std::set<std::string_view> keys_named_by(const command::Command& command,
                                          std::span<const std::string_view> arguments) {
@@ -50,9 +50,8 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
   const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
-  // The standby of a full cache has as little room, and needs more copies. It would wait for ever.
-  const uint64_t margin = storage.memory_limit().eviction_rule() ? bytes * 2 : 0;
-  return peak_of_text(runtime, storage, bytes) + batch + margin <=
+  storage.resident_memory().note_text(bytes);
+  return peak_of_text(runtime, storage, bytes) + batch <=
          storage.budget().available() + outbox.open_text().bytes();
 }
 

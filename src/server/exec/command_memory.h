@@ -32,6 +32,9 @@ struct Transaction;
 [[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
                                                        std::span<const std::string_view> arguments);
 
+// Returns the memory of the copies that the journal makes of a text.
+[[nodiscard]] uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes);
+
 // Returns true if the open batch's text for the journal may grow to so many bytes.
 [[nodiscard]] bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes);
 

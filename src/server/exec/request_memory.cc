@@ -248,6 +248,11 @@ bool RequestMemory::awaits_log(uint64_t bytes) {
   return true;
 }
 
+uint64_t RequestMemory::text_peak(uint64_t request_bytes) const {
+  if (request_bytes <= kAlwaysAdmitted || storage_.outbox().text() == nullptr) return 0;
+  return request_bytes + peak_of_text(runtime_, storage_, request_bytes);
+}
+
 bool RequestMemory::must_wait(uint64_t bytes) {
   const Backpressure* const backpressure = connections_.backpressure();
   const uint64_t open = backpressure != nullptr ? backpressure->open_bytes() : 0;
@@ -270,6 +275,7 @@ bool RequestMemory::pause_if_short(const Planned& planned) {
   const uint32_t flags =
       transaction != nullptr ? transaction->flags_of_all : planned.command->flags;
   if ((flags & command::denyoom) == 0 && bytes < MemoryBudget::kSmallHolderBytes) return false;
+  if (!is_queued) bytes += text_peak(size);
   if (!must_wait(bytes) || overdue_ == session.id() ||
       QUORIS_PLANTED("memory: a writer does not wait for draining buffers")) {
     if (overdue_ == session.id()) overdue_ = SessionId{0};

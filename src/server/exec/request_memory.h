@@ -58,6 +58,8 @@ class RequestMemory final : private MemoryHolders {
   [[nodiscard]] RequestCost::Path path(bool is_undoable) const;
   // Returns true if `bytes` don't fit now, but the log is about to free memory.
   [[nodiscard]] bool awaits_log(uint64_t bytes);
+  // Returns what the journal adds to a write. That is worth a wait, but never causes a refusal.
+  [[nodiscard]] uint64_t text_peak(uint64_t request_bytes) const;
 
   // Asks for a buffer that is worth no eviction, and reports a refusal.
   [[nodiscard]] bool take(const Caller& caller, std::string_view command, uint64_t bytes,

@@ -235,7 +235,8 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
 
 bool Executor::awaits_memory(size_t bytes) {
   constexpr uint64_t kUsualCopiesMax = 3;
-  return exec_.request_memory().awaits_log(kUsualCopiesMax * bytes);
+  RequestMemory& memory = exec_.request_memory();
+  return memory.awaits_log(kUsualCopiesMax * bytes + memory.text_peak(bytes));
 }
 
 bool Executor::awaits_indexing(std::string_view content, bool is_read) {

@@ -31,6 +31,20 @@ void ResidentMemory::note_peak() {
   if (peak > storage_.limits().buffers) update_reserve();
 }
 
+// The measured peak misses a text that was dropped, and the copies that a standby needs.
+void ResidentMemory::note_text(uint64_t bytes) {
+  if (!keeps_reserve()) return;
+  const BufferLimits& limits = storage_.limits();
+  const bool is_spooled = runtime_.partitions() > 1;
+  const uint64_t copies = bytes * (is_spooled ? 9 : 7);
+  const uint64_t spare = net_growth(storage_.budget().ceiling(), runtime_.values().maxmemory);
+  if (copies > spare + limits.reserve) return;  // the keys would be evicted in vain
+  // The previous write may still be in the journal and in a peer's queue.
+  const uint64_t others = 2 * bytes + limits.buffers + (is_spooled ? limits.spools : 0);
+  // The next tick applies it, because the store is in the middle of a change.
+  peak_ = std::max(peak_, limits.buffers + net_growth(copies + others, spare));
+}
+
 void ResidentMemory::update_reserve() {
   const BufferLimits& limits = storage_.limits();
   const uint64_t observed = std::max({peak_, earlier_peak_, limits.buffers}) - limits.buffers;

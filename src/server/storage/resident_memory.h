@@ -8,6 +8,7 @@
 // A large value is in memory several times on its way through the node. If such peaks don't fit
 // between `maxmemory` and `memory-limit`, a cache keeps the difference free as a *reserve*. A
 // small node keeps one from the start, because a replica can't make room while a value arrives.
+// It also covers the followers' copies of the largest recent write, here and on an equal standby.
 // The reserve must not cause -OOM, so it shrinks with the keys that the policy may evict.
 #pragma once
 
@@ -24,6 +25,9 @@ class ResidentMemory {
 
   // Called when the commands of a turn have run, and their buffers are still in use.
   void note_peak();
+
+  // Called for the journal's text of a large write, whether or not it fits.
+  void note_text(uint64_t bytes);
 
   // Called after each event loop turn and each slice of background work.
   void end_turn();
