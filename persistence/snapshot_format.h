@@ -5,7 +5,8 @@
 //                  walk began, the version clock then, wall clock then (ms since 1970), and how
 //                  many entries each database had then
 //   mutations      what store::StoreWalk yielded (persistence/mutation_codec.h), each a batch of
-//                  its own; what doesn't fit into one frame in parts
+//                  its own; what doesn't fit into one frame in parts. The varint with the length
+//                  of such a value may be padded.
 //   snapshot_end   varints: position of the log at which the walk ended, the version clock then,
 //                  numbers of frames, of mutations and of entries before it
 // A frame's position, which seeds its checksum, is its offset in the file; behind the head plus

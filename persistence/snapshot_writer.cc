@@ -6,9 +6,26 @@
 
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
+#include "base/varint.h"
 #include "persistence/paths.h"
 
 namespace quoris::persistence {
+
+namespace {
+
+constexpr size_t kPaddedLengthBytes = 5;
+
+// Returns a varint whose size doesn't depend on its value.
+std::string padded_length(uint64_t length) {
+  QUORIS_ASSERT(varint_size(length) <= kPaddedLengthBytes);
+  std::string bytes;
+  for (; bytes.size() + 1 < kPaddedLengthBytes; length >>= 7)
+    bytes += static_cast<char>(length | 0x80);
+  return bytes + static_cast<char>(length);
+}
+
+}  // namespace
 
 struct SnapshotWriter::Output {
   Disk& disk;
@@ -17,7 +34,6 @@ struct SnapshotWriter::Output {
   std::string path;
   uint64_t sync_bytes = 0;
   std::unique_ptr<File> file;
-  uint64_t written = 0;
   uint64_t unsynced = 0;
 
   Status write(std::span<const Block> blocks);
@@ -33,13 +49,15 @@ Status SnapshotWriter::Output::write(std::span<const Block> blocks) {
   }
   std::vector<std::string_view> pieces;
   uint64_t size = 0;
-  for (const Block& block : blocks) {
-    pieces.emplace_back(block.bytes.get(), block.size);
-    size += block.size;
+  for (size_t i = 0; i < blocks.size(); ++i) {
+    pieces.emplace_back(blocks[i].bytes.get(), blocks[i].size);
+    size += blocks[i].size;
+    const uint64_t end = blocks[i].offset + blocks[i].size;
+    if (i + 1 < blocks.size() && blocks[i + 1].offset == end) continue;
+    if (Status done = file->write_at(end - size, pieces); !done) return done;
+    unsynced += std::exchange(size, 0);
+    pieces.clear();
   }
-  if (Status done = file->write_at(written, pieces); !done) return done;
-  written += size;
-  unsynced += size;
   if (unsynced < sync_bytes) return ok();
   unsynced = 0;
   return file->sync();
@@ -95,11 +113,13 @@ SnapshotWriter::Phase SnapshotWriter::phase() const {
   if (is_done_) return Phase::done;
   if (has_end_) return Phase::writing;
   if (is_through_) return Phase::through;
+  if (!direct_write_) return Phase::waiting;
   return waiting_.size() + in_flight_ >= options_.blocks_max ? Phase::waiting : Phase::walking;
 }
 
 SnapshotWriter::Phase SnapshotWriter::step(size_t work_max) {
   if (phase() != Phase::walking) return phase();
+  if (awaits_file()) return Phase::waiting;
   is_through_ = walk_.step(*this, work_max);
   pump();
   return phase();
@@ -107,7 +127,7 @@ SnapshotWriter::Phase SnapshotWriter::step(size_t work_max) {
 
 SnapshotWriter::Phase SnapshotWriter::step_and_write(size_t work_max) {
   if (phase() != Phase::walking) return phase();
-  if (job_in_flight_) return Phase::waiting;
+  if (job_in_flight_ || awaits_file()) return Phase::waiting;
   is_through_ = walk_.step(*this, work_max);
   // If a write fails, a job repeats it and reports the error.
   while (!waiting_.empty() && output_->file != nullptr &&
@@ -137,44 +157,127 @@ SnapshotWriter::Figures SnapshotWriter::figures() const {
           .memory = blocks * (kFrameHeaderSize + options_.block_bytes) + walk_.memory()};
 }
 
+// --- memory -------------------------------------------------------------------------------------
+
+bool SnapshotWriter::has_memory(size_t bytes) const {
+  return !options_.free_memory || bytes <= options_.free_memory() ||
+         QUORIS_PLANTED("persistence: a snapshot copies huge elements without asking");
+}
+
+// A step may have to write to the file, which the first job creates.
+bool SnapshotWriter::awaits_file() {
+  if (has_file_ || store_.memory() <= kFramePayloadMax || has_memory(2 * store_.memory()))
+    return false;
+  pump();
+  return true;
+}
+
+uint64_t SnapshotWriter::waiting_bytes() const {
+  uint64_t bytes = 0;
+  for (const Block& block : waiting_) bytes += block.size;
+  return bytes;
+}
+
+// A job may be writing earlier blocks meanwhile. The last sync covers both handles.
+void SnapshotWriter::write_if_memory_is_short() {
+  const uint64_t bytes = waiting_bytes();
+  if (bytes < kFramePayloadMax || !has_file_ || has_memory(bytes)) return;
+  auto file = disk_.open(output_->temporary, Disk::Open::write);
+  if (!file) direct_write_ = file.error();
+  for (; !waiting_.empty() && direct_write_; waiting_.pop_front()) {
+    const Block& block = waiting_.front();
+    const std::string_view frame(block.bytes.get(), block.size);
+    direct_write_ = (*file)->write_at(block.offset, {&frame, 1});
+    store_.breath().copied(block.size);
+  }
+  waiting_.clear();
+}
+
 // --- blocks -------------------------------------------------------------------------------------
 
 void SnapshotWriter::emit(const store::Mutation& mutation) {
   const std::span<const store::Mutation> batch(&mutation, 1);
   const size_t size_max = MutationEncoder::size_max(batch);
+  if (size_max > kFramePayloadMax) return emit_huge(mutation);
   ++end_.mutations;
   if (block_.bytes != nullptr && block_.size + size_max > kFrameHeaderSize + options_.block_bytes) {
     end_block(FrameType::mutations, {});
   }
-  if (size_max > options_.block_bytes) return emit_in_parts(batch, size_max);
+  if (size_max > options_.block_bytes) return emit_alone(batch, size_max);
   if (block_.bytes == nullptr) begin_block(options_.block_bytes);
   char* const begin = block_.bytes.get();
   block_.size = static_cast<size_t>(encoder_.encode(batch, begin + block_.size) - begin);
 }
 
-// What may not fit into a block gets frames of its own, one if it does.
-void SnapshotWriter::emit_in_parts(std::span<const store::Mutation> batch, size_t size_max) {
+// What may not fit into a block gets a frame of its own.
+void SnapshotWriter::emit_alone(std::span<const store::Mutation> batch, size_t size_max) {
   const std::unique_ptr<char[]> bytes(new char[size_max]);
   encoder_.restart();
   const char* const end = encoder_.encode(batch, bytes.get());
   add_parts({bytes.get(), static_cast<size_t>(end - bytes.get())}, {});
 }
 
-void SnapshotWriter::begin_string(const store::Mutation& put, size_t size) {
+void SnapshotWriter::emit_huge(const store::Mutation& mutation) {
+  const bool is_integer = mutation.encoding == store::Encoding::integer;
+  const std::string_view value = is_integer ? std::string_view() : mutation.value;
+  const uint64_t number = is_integer ? zigzag(mutation.integer) : value.size();
+  std::string behind_key;
+  append_fields(behind_key, number);
+  add_head(mutation, behind_key, !value.empty());
+  continue_string(value, true);
+}
+
+// Begins a mutation in parts. REQUIRES: it continues, or something stands behind the key.
+void SnapshotWriter::add_head(const store::Mutation& mutation, std::string_view behind_key,
+                              bool continues) {
   ++end_.mutations;
   if (block_.bytes != nullptr) end_block(FrameType::mutations, {});
-  std::string head(MutationEncoder::size_max({&put, 1}), '\0');
+  store::Mutation bare = mutation;
+  bare.key = bare.value = {};
+  bare.integer = 0;
+  std::string head(MutationEncoder::size_max({&bare, 1}), '\0');
   encoder_.restart();
-  head.resize(static_cast<size_t>(encoder_.encode({&put, 1}, head.data()) - head.data()));
-  // The encoding ends with the length of the empty value.
-  QUORIS_ASSERT(head.back() == 0);
-  head.pop_back();
-  append_fields(head, size);
+  head.resize(static_cast<size_t>(encoder_.encode({&bare, 1}, head.data()) - head.data()));
+  // The encoding ends with the lengths of the empty key and value.
+  QUORIS_ASSERT(head.ends_with(std::string(2, '\0')));
+  head.resize(head.size() - 2);
+  append_fields(head, mutation.key.size());
+  if (mutation.key.size() <= options_.block_bytes) {
+    return add_parts(head.append(mutation.key).append(behind_key),
+                     {.begins_earlier = false, .continues = continues});
+  }
   add_parts(head, {.begins_earlier = false, .continues = true});
+  continue_string(mutation.key, false);
+  continue_string(behind_key, !continues);
+}
+
+void SnapshotWriter::begin_string(const store::Mutation& put, size_t size) {
+  std::string length;
+  append_fields(length, size);
+  add_head(put, length, true);
 }
 
 void SnapshotWriter::continue_string(std::string_view piece, bool is_last) {
   add_parts(piece, {.begins_earlier = true, .continues = !is_last});
+}
+
+void SnapshotWriter::begin_unsized(const store::Mutation& mutation) {
+  add_head(mutation, {}, true);
+  unsized_ = {.offset = bytes_};
+  bytes_ += kFrameHeaderSize + kPaddedLengthBytes;
+}
+
+void SnapshotWriter::continue_unsized(std::string_view piece) {
+  unsized_.size += piece.size();
+  continue_string(piece, false);
+}
+
+void SnapshotWriter::end_unsized(std::string_view last_piece) {
+  QUORIS_ASSERT(!last_piece.empty());
+  continue_string(last_piece, true);
+  const uint64_t end = std::exchange(bytes_, unsized_.offset);
+  continue_string(padded_length(unsized_.size + last_piece.size()), false);
+  bytes_ = end;
 }
 
 // `whole` says which part of their batch the bytes are.
@@ -185,6 +288,8 @@ void SnapshotWriter::add_parts(std::string_view bytes, FramePart whole) {
     add_frame(FrameType::mutations,
               {.begins_earlier = begins_earlier, .continues = whole.continues || !bytes.empty()},
               part);
+    write_if_memory_is_short();
+    if (part.size() > options_.block_bytes) store_.breath().copied(part.size());
   }
 }
 
@@ -199,6 +304,7 @@ void SnapshotWriter::end_block(FrameType type, FramePart part) {
   const LogPosition at = LogPosition{bytes_} + (is_head ? 0 : raw(options_.begin));
   seal_frame(block_.bytes.get(), block_.size - kFrameHeaderSize,
              {.type = type, .part = part, .at = at, .synced = at});
+  block_.offset = bytes_;
   bytes_ += block_.size;
   if (type == FrameType::mutations) ++end_.frames;
   waiting_.push_back(std::move(block_));
@@ -216,6 +322,7 @@ void SnapshotWriter::add_frame(FrameType type, FramePart part, std::string_view 
 
 void SnapshotWriter::pump() {
   if (job_in_flight_ || is_done_) return;
+  if (!direct_write_) return submit([failure = direct_write_] { return failure; });
   if (!waiting_.empty()) {
     const auto blocks = std::make_shared<Blocks>(std::move_iterator(waiting_.begin()),
                                                  std::move_iterator(waiting_.end()));
@@ -250,6 +357,7 @@ void SnapshotWriter::submit(std::function<Status()> job) {
 void SnapshotWriter::on_written(const Status& status) {
   job_in_flight_ = false;
   in_flight_ = 0;
+  has_file_ = true;
   if (status && !is_closing_) return pump();
   is_done_ = true;
   waiting_.clear();

@@ -8,9 +8,10 @@
 //
 // A failure of the disk ends it; the file is removed then, as it is when this is destroyed before
 // it is done. A temporary file that is left after a crash is nobody's.
-// Invariants: one job uses the file at a time. `finished` is called once, never from inside a call
+// Invariants: one job runs at a time. `finished` is called once, never from inside a call
 // to this, and not once this is gone.
-// Limits: blocks_max blocks wait (an element that is larger than all of them comes on top).
+// Limits: blocks_max blocks wait. A huge key or element comes on top, up to half of the free memory.
+// Beyond that, step() writes its frames to the page cache itself, through a second handle.
 #pragma once
 
 #include <deque>
@@ -51,6 +52,8 @@ class SnapshotWriter : store::MutationSink, store::LongStringSink {
     // don't have to wait for all of it.
     uint64_t sync_bytes = uint64_t{16} << 20;
     size_t piece_bytes = store::StoreWalk::kPieceBytes;
+    // Returns the bytes that may still be allocated. Without it, there is no limit.
+    std::function<uint64_t()> free_memory = {};
   };
 
   using Finished = std::function<void(const Result<SnapshotInfo>&)>;
@@ -93,17 +96,33 @@ class SnapshotWriter : store::MutationSink, store::LongStringSink {
   struct Block {
     std::unique_ptr<char[]> bytes;
     size_t size = 0;
+    uint64_t offset = 0;  // in the file
+  };
+
+  // A value's length precedes it, so the frame with an unknown length is written last.
+  struct Unsized {
+    uint64_t offset = 0;  // of that frame
+    uint64_t size = 0;
   };
 
   using Blocks = std::vector<Block>;
 
-  // The file, and how far it is written. Shared with the jobs.
+  // The file. Shared with the jobs.
   struct Output;
 
   void emit(const store::Mutation& mutation) override;
-  void emit_in_parts(std::span<const store::Mutation> batch, size_t size_max);
+  void emit_huge(const store::Mutation& mutation);
+  void emit_alone(std::span<const store::Mutation> batch, size_t size_max);
   void begin_string(const store::Mutation& put, size_t size) override;
   void continue_string(std::string_view piece, bool is_last) override;
+  void begin_unsized(const store::Mutation& mutation) override;
+  void continue_unsized(std::string_view piece) override;
+  void end_unsized(std::string_view last_piece) override;
+  [[nodiscard]] bool has_memory(size_t bytes) const override;
+  [[nodiscard]] bool awaits_file();
+  [[nodiscard]] uint64_t waiting_bytes() const;
+  void write_if_memory_is_short();
+  void add_head(const store::Mutation& mutation, std::string_view behind_key, bool continues);
   void add_parts(std::string_view bytes, FramePart whole);
   void begin_block(size_t payload_max);
   void end_block(FrameType type, FramePart part);
@@ -123,6 +142,9 @@ class SnapshotWriter : store::MutationSink, store::LongStringSink {
   std::shared_ptr<Output> output_;
   uint64_t bytes_ = 0;
   SnapshotEnd end_;
+  Unsized unsized_;
+  Status direct_write_ = ok();  // a job reports its failure
+  bool has_file_ = false;
   size_t in_flight_ = 0;  // blocks
   bool job_in_flight_ = false;
   bool is_through_ = false;

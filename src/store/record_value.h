@@ -34,6 +34,7 @@
 #include "store/data_format.h"
 #include "store/entry.h"
 #include "store/large_value.h"
+#include "store/piece_buffer.h"
 
 namespace quoris::store {
 
@@ -49,7 +50,7 @@ class RecordCursor {
   // to TypeInfo::create(), the pieces give an equal value.
   // `value` is the frozen view if the type has one. Otherwise it is the live value, which may have
   // changed or been replaced since the last call, so the cursor must keep no pointers into it.
-  [[nodiscard]] virtual bool read(const RecordValue& value, size_t bytes, std::string& out) = 0;
+  [[nodiscard]] virtual bool read(const RecordValue& value, size_t bytes, PieceBuffer& out) = 0;
 };
 
 struct ApplyContext {

@@ -49,7 +49,8 @@ void use(Filter& filter) {
   const auto cursor = filter.cursor();
   for (bool is_last = false; !is_last;) {
     std::string piece;
-    is_last = cursor->read(filter, 10'000, piece);
+    quoris::store::PieceBuffer buffer(piece);
+    is_last = cursor->read(filter, 10'000, buffer);
     apply_run(copy, piece);
   }
   QUORIS_ASSERT(hash_of(copy) == hash_of(filter));

@@ -2,6 +2,7 @@
 // it when the disk fails.
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/persistence/snapshot_bench.h"
 
 namespace quoris::persistence {
@@ -213,6 +214,64 @@ TEST_CASE("snapshot: a slow disk makes the walk wait", "[persistence]") {
   CHECK(writer.phase() == SnapshotWriter::Phase::walking);
   writer.step(5);
   CHECK(writer.figures().entries > figures.entries);
+}
+
+void add_huge_entries(SnapshotBench& bench) {
+  constexpr DbIndex kDb{0};
+  std::string huge(3'000'000, 'h');
+  for (size_t at = 0; at < huge.size(); at += 1000) huge[at] = static_cast<char>(at / 1000);
+  for (const std::string& element : {std::string("first"), huge, std::string("17")}) {
+    bench.push(kDb, "list", element);
+    bench.add(kDb, "set", element);
+    bench.push(kDb, huge + "list", element);
+  }
+  bench.add(kDb, huge + "set", "member");
+  bench.set(kDb, huge + "integer", "-300");
+  bench.set(kDb, huge + "empty", "");
+  bench.set(kDb, huge + "string", huge);
+}
+
+SnapshotWriter::Options options_without_memory() {
+  SnapshotWriter::Options full = options();
+  full.free_memory = [] { return uint64_t{0}; };
+  return full;
+}
+
+TEST_CASE("snapshot: huge keys and elements are read back", "[persistence]") {
+  SnapshotBench bench;
+  add_huge_entries(bench);
+  for (const SnapshotWriter::Options& each : {options(), options_without_memory()}) {
+    REQUIRE(bench.save(each, kEnd));
+    store::Store store(kDatabases, HashSecret{8}, NodeNumber{1});
+    REQUIRE(load(bench, store));
+    CHECK((contents_of(store) == contents_of(bench.store)));
+  }
+}
+
+TEST_CASE("snapshot: a full node holds no copy of a huge key or element", "[persistence]") {
+  fails_with("persistence: a snapshot copies huge elements without asking");
+  SnapshotBench bench;
+  add_huge_entries(bench);
+  SnapshotWriter writer(bench.disk(), bench.store, options_without_memory(),
+                        [](const Result<SnapshotInfo>&) {});
+  while (writer.phase() != SnapshotWriter::Phase::through) {
+    writer.step(100);
+    const auto file = bench.disk().content("data/s.tmp");
+    REQUIRE(writer.figures().bytes <= (file ? file->size() : 0) + 2 * kFramePayloadMax);
+    bench.env.timers().advance(1000);
+  }
+}
+
+TEST_CASE("snapshot: a failed write within a huge element ends it", "[persistence]") {
+  SnapshotBench bench;
+  add_huge_entries(bench);
+  for (const DiskOperation operation : {DiskOperation::open, DiskOperation::write}) {
+    bench.disk().fail(operation, {.code = Errc::no_space, .count = 1, .after = 4});
+    const auto saved = bench.save(options_without_memory(), kEnd);
+    REQUIRE(!saved);
+    CHECK(saved.error().code == Errc::no_space);
+    CHECK(bench.disk().list(kDirectory)->empty());
+  }
 }
 
 TEST_CASE("snapshot: names say where it begins", "[persistence]") {

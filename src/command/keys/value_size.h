@@ -43,7 +43,8 @@ inline constexpr size_t kMeasuredPieceBytes = 64 << 10;
   uint64_t bytes = 0;
   std::string piece;
   for (bool is_last = false; !is_last; piece.clear()) {
-    is_last = cursor->read(value, kMeasuredPieceBytes, piece);
+    store::PieceBuffer buffer(piece);
+    is_last = cursor->read(value, kMeasuredPieceBytes, buffer);
     bytes += piece.size();
     context.breath().copied(kMeasuredPieceBytes);
   }

@@ -194,7 +194,8 @@ void Saving::begin_walk() {
                               .wall_ms = runtime_.now_ms(),
                               .piece_bytes = is_slowed_down(storage_.store())
                                                  ? kSlowPieceBytes
-                                                 : store::StoreWalk::kPieceBytes},
+                                                 : store::StoreWalk::kPieceBytes,
+                              .free_memory = [this] { return storage_.budget().available(); }},
       [this](const Result<SnapshotInfo>& info) { finished(info); });
   runtime_.log().write(LogLevel::notice, "saving a snapshot of {} keys", figures_.entries_total);
   schedule_slice(0);

@@ -13,26 +13,26 @@ namespace quoris::store {
 namespace {
 
 // How a mutation carries an element.
-void append_element(std::string& out, const StringView& element) {
-  packed::append(out, element.is_integer ? element : packed::best_element(element.bytes));
+void append_element(PieceBuffer& out, const StringView& element) {
+  out.append_element(element.is_integer ? element : packed::best_element(element.bytes));
 }
 
-void append_field(std::string& out, const StringView& field, const StringView& value,
+void append_field(PieceBuffer& out, const StringView& field, const StringView& value,
                   int64_t /*expire_at_ms*/) {
   append_element(out, field);
   append_element(out, value);
 }
 
-void append_timed_field(std::string& out, const StringView& field, const StringView& value,
+void append_timed_field(PieceBuffer& out, const StringView& field, const StringView& value,
                         int64_t expire_at_ms) {
   append_field(out, field, value, expire_at_ms);
-  packed::append(out, time_element(expire_at_ms));
+  out.append_element(time_element(expire_at_ms));
 }
 
-void append_member(std::string& out, const StringView& member, double score) {
+void append_member(PieceBuffer& out, const StringView& member, double score) {
   char scratch[sizeof score];
   append_element(out, member);
-  packed::append(out, score_element(score, scratch));
+  out.append_element(score_element(score, scratch));
 }
 
 // Runs of elements up to a size.
@@ -42,7 +42,7 @@ class Pieces {
 
   Pieces(size_t bytes, const Sink& sink) : bytes_(bytes), sink_(sink) {}
 
-  std::string& run() { return run_; }
+  PieceBuffer& run() { return buffer_; }
 
   // An item, member or field with what belongs to it is complete. Always true.
   bool complete() {
@@ -78,6 +78,7 @@ class Pieces {
   size_t bytes_;
   const Sink& sink_;
   std::string run_;
+  PieceBuffer buffer_{run_};
   size_t count_ = 0;
 };
 
@@ -110,7 +111,7 @@ void pieces_of(const ZsetView& zset, Pieces& pieces) {
 // `append(out, parts of an element...)`.
 template <class View, class Append>
 ScannedElements scan_view(const View& view, uint64_t cursor, size_t at_once, size_t bytes,
-                          std::string& out, const Append& append) {
+                          PieceBuffer& out, const Append& append) {
   ScannedElements scanned{.cursor = cursor};
   const size_t end = out.size() + bytes;
   do {
@@ -125,9 +126,10 @@ ScannedElements scan_view(const View& view, uint64_t cursor, size_t at_once, siz
 void pieces_of(const RecordValue& value, size_t bytes, const Pieces::Sink& sink) {
   const std::unique_ptr<RecordCursor> cursor = value.cursor();
   std::string records;
+  PieceBuffer buffer(records);
   for (bool is_last = false; !is_last;) {
     records.clear();
-    is_last = cursor->read(value, bytes, records);
+    is_last = cursor->read(value, bytes, buffer);
     if (!records.empty()) sink(records, 1);
   }
 }
@@ -175,7 +177,7 @@ void for_each_piece(const Entry& entry, size_t bytes,
   pieces.hand_on();
 }
 
-ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes, std::string& out) {
+ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes, PieceBuffer& out) {
   QUORIS_ASSERT(entry.is_large());
   // Long elements are read one bucket at a time.
   constexpr size_t kLongElementBytes = size_t{16} << 10;
@@ -197,20 +199,21 @@ ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes,
 
 bool append_found(const Entry& entry, std::string_view name, std::string& out) {
   const StringView element{.bytes = name};
+  PieceBuffer buffer(out);
   if (entry.type() == Type::set) {
     if (!SetView(entry).contains(name)) return false;
-    append_element(out, element);
+    append_element(buffer, element);
     return true;
   }
   if (entry.type() == Type::zset) {
     const std::optional<double> score = ZsetView(entry).score(name);
-    if (score) append_member(out, element, *score);
+    if (score) append_member(buffer, element, *score);
     return score.has_value();
   }
   QUORIS_ASSERT(entry.type() == Type::hash);
   const auto found = HashView(entry).find_timed(name);
   if (!found) return false;
-  (entry.has_field_times() ? append_timed_field : append_field)(out, element, found->value,
+  (entry.has_field_times() ? append_timed_field : append_field)(buffer, element, found->value,
                                                                 found->expire_at_ms);
   return true;
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "store/entry.h"
+#include "store/piece_buffer.h"
 
 namespace quoris::store {
 
@@ -30,7 +31,7 @@ struct ScannedElements {
 // The elements from `cursor` on (0 at first), encoded behind `out` until they are about `bytes`;
 // at least one if there are any. What is there from the first piece to the last is met, whatever
 // is changed meanwhile. REQUIRES: a large hash, set or sorted set.
-ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes, std::string& out);
+ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes, PieceBuffer& out);
 
 // Encodes a member, or a field, with what belongs to it behind `out`. False: it is not there.
 // REQUIRES: a hash, set or sorted set.

@@ -61,6 +61,20 @@ void append(std::string& out, const StringView& element) {
   encode(element, out.data() + before);
 }
 
+std::string long_head(size_t length) {
+  std::string head(kLongHead, static_cast<char>(kLong));
+  const auto field = static_cast<uint32_t>(length);
+  std::memcpy(head.data() + 1, &field, sizeof field);
+  return head;
+}
+
+std::string long_tail(size_t length) {
+  std::string tail(kWideTailSize, static_cast<char>(kWideTail));
+  const auto field = static_cast<uint32_t>(kLongHead + length);
+  std::memcpy(tail.data(), &field, sizeof field);
+  return tail;
+}
+
 Wanted::Wanted(const StringView& element) : text_(element.bytes) {
   if (element.is_integer) {
     size_ = static_cast<uint8_t>(put_integer(element.integer, bytes_));

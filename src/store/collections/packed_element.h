@@ -105,7 +105,11 @@ size_t encode(const StringView& element, char* out);
 
 void append(std::string& out, const StringView& element);
 
-// The same without the tail, for what is only read forwards.
+// Return what stands before and behind a string of this length. REQUIRES: its tail is wide.
+[[nodiscard]] std::string long_head(size_t length);
+[[nodiscard]] std::string long_tail(size_t length);
+
+// Like encode(), but without the tail, for what is only read forwards.
 size_t encode_body(const StringView& element, char* out);
 
 // The element that begins at `at`. Views into it.

@@ -26,6 +26,12 @@ class RecordPieces {
   // `entry` holds the live value. It may be null if is_frozen().
   [[nodiscard]] bool read(const Entry* entry, size_t bytes, std::string& out) {
     out.clear();
+    PieceBuffer buffer(out);
+    return read(entry, bytes, buffer);
+  }
+
+  // The same for an empty buffer.
+  [[nodiscard]] bool read(const Entry* entry, size_t bytes, PieceBuffer& out) {
     return cursor_->read(is_frozen() ? *frozen_ : record_value(*entry), bytes, out);
   }
 

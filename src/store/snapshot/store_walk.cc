@@ -18,9 +18,6 @@ namespace {
 // Entries whose memory is asked for before the first of them is read.
 constexpr size_t kBatch = 32;
 
-// The sink would hold two more copies of a piece that it gets at once.
-constexpr size_t kWholePieceBytesMax = size_t{1} << 20;
-
 size_t work_of(size_t bytes) { return 1 + bytes / StoreWalk::kBytesPerUnit; }
 
 }  // namespace
@@ -38,9 +35,7 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
   if (!db_versions_.empty()) emit_preamble(out);
   size_t work = 0;
   while (work < work_max) {
-    if (!oversized_.empty()) {
-      work += continue_oversized();
-    } else if (large_ != nullptr) {
+    if (large_ != nullptr) {
       work += continue_large(out);
     } else if (!waiting_.empty()) {
       work += begin_large(out);
@@ -79,8 +74,10 @@ size_t StoreWalk::visit_entries(MutationSink& out, size_t count) {
     batch_.push_back(&entry);
   });
   size_t work = 1;
-  for (const Entry* entry : batch_) {
-    if (has_pieces(*entry) || work > work_of(kPieceBytes)) {
+  for (Entry* entry : batch_) {
+    if (!may_copy(entry->key())) {
+      work += emit_at_once(out, *entry);
+    } else if (has_pieces(*entry) || work > work_of(kPieceBytes)) {
       waiting_.emplace_back(entry->key());
     } else {
       work += emit_small(out, *entry);
@@ -118,7 +115,7 @@ size_t StoreWalk::emit_small(MutationSink& out, const Entry& entry) {
       out.emit(mutation);
     });
   }
-  return work_of(mutation.value.size());
+  return work_of(mutation.value.size()) + mutation.key.size() / kBytesPerUnit;
 }
 
 // --- large values -------------------------------------------------------------------------------
@@ -128,35 +125,48 @@ bool StoreWalk::has_pieces(const Entry& entry) const {
   return strings_ != nullptr && entry.string().bytes.size() > piece_bytes_;
 }
 
+bool StoreWalk::may_copy(std::string_view key) const {
+  return key.size() <= kPieceBytes || strings_ == nullptr || strings_->has_memory(2 * key.size());
+}
+
+size_t StoreWalk::emit_at_once(MutationSink& out, Entry& entry) {
+  if (entry.type() == Type::string || !entry.is_large()) return emit_small(out, entry);
+  size_t work = 0;
+  for (open_large(entry); large_ != nullptr;) work += emit_piece(out, &entry);
+  return work;
+}
+
 // What stands at the key by now, be it another value than the one that was met.
 size_t StoreWalk::begin_large(MutationSink& out) {
   std::string name = std::move(waiting_.back());
   waiting_.pop_back();
   Keyspace& db = keyspace();
   Entry* entry = db.find(db.hashed(name));
-  size_t work = 1;
-  if (entry != nullptr && !has_pieces(*entry)) {
-    work = emit_small(out, *entry);
-  } else if (entry != nullptr) {
-    ++figures_.entries;
-    ++figures_.large;
-    large_ = std::make_unique<Large>();
-    large_->key = std::move(name);
-    large_->piece = mutation_of(*entry);
-    if (entry->type() == Type::string) {
-      large_->size = entry->string().size();
-      strings_->begin_string(large_->piece, large_->size);
-      return work;
-    }
-    large_->value = &entry->large();
-    if (entry->type() == Type::list) {
-      list_ = std::make_unique<FrozenList>(static_cast<BlockList&>(entry->large()));
-    } else if (is_record_type(entry->type())) {
-      records_ = std::make_unique<RecordPieces>(record_value(*entry));
-    }
-    work = emit_piece(out, entry);
+  if (entry == nullptr) return 1;
+  if (!has_pieces(*entry)) return emit_small(out, *entry);
+  open_large(*entry);
+  large_->key = std::move(name);
+  large_->piece.key = large_->key;
+  if (entry->type() != Type::string) return emit_piece(out, entry);
+  strings_->begin_string(large_->piece, large_->size);
+  return work_of(large_->key.size());
+}
+
+void StoreWalk::open_large(Entry& entry) {
+  ++figures_.entries;
+  ++figures_.large;
+  large_ = std::make_unique<Large>();
+  large_->piece = mutation_of(entry);
+  if (entry.type() == Type::string) {
+    large_->size = entry.string().size();
+    return;
   }
-  return work;
+  large_->value = &entry.large();
+  if (entry.type() == Type::list) {
+    list_ = std::make_unique<FrozenList>(static_cast<BlockList&>(entry.large()));
+  } else if (is_record_type(entry.type())) {
+    records_ = std::make_unique<RecordPieces>(record_value(entry));
+  }
 }
 
 size_t StoreWalk::continue_large(MutationSink& out) {
@@ -186,31 +196,29 @@ size_t StoreWalk::continue_string(const Entry* entry) {
   return work_of(count);
 }
 
-size_t StoreWalk::continue_oversized() {
-  const size_t count = std::min(kPieceBytes, oversized_.size() - oversized_done_);
-  const bool is_last = oversized_done_ + count == oversized_.size();
-  strings_->continue_string({oversized_.data() + oversized_done_, count}, is_last);
-  oversized_done_ = is_last ? 0 : oversized_done_ + count;
-  if (is_last) std::string().swap(oversized_);
-  return work_of(count);
+void StoreWalk::on_overflow(size_t offset, std::string_view bytes) {
+  if (offset == 0) strings_->begin_unsized(large_->piece);
+  strings_->continue_unsized(bytes);
 }
 
 // `entry` is null for a frozen value.
-StoreWalk::Read StoreWalk::read_piece(const Entry* entry) {
+StoreWalk::Read StoreWalk::read_piece(const Entry* entry, PieceBuffer& out) {
   Large& large = *large_;
-  bytes_.clear();
+  // Each piece repeats the key, so a huge key gets pieces of its own size.
+  const size_t key_bytes = large.piece.key.size();
+  const size_t bytes = key_bytes > kPieceBytes ? key_bytes : piece_bytes_;
   if (list_ != nullptr) {
-    const size_t items = list_->take(piece_bytes_, bytes_);
+    const size_t items = list_->take(bytes, out);
     large.items += items;
     return {.is_last = list_->is_through(), .is_empty = items == 0};
   }
   if (records_ != nullptr) {
-    const bool is_last = records_->read(entry, piece_bytes_, bytes_);
-    return {.is_last = is_last, .is_empty = bytes_.empty()};
+    const bool is_last = records_->read(entry, bytes, out);
+    return {.is_last = is_last, .is_empty = out.size() == 0};
   }
   // The first field that expires may have come since the last piece.
   large.piece.encoding = entry->encoding();
-  const ScannedElements scanned = scan_elements(*entry, large.cursor, piece_bytes_, bytes_);
+  const ScannedElements scanned = scan_elements(*entry, large.cursor, bytes, out);
   large.cursor = scanned.cursor;
   return {.is_last = scanned.cursor == 0, .is_empty = scanned.count == 0};
 }
@@ -218,13 +226,13 @@ StoreWalk::Read StoreWalk::read_piece(const Entry* entry) {
 size_t StoreWalk::emit_piece(MutationSink& out, const Entry* entry) {
   Large& large = *large_;
   large.piece.offset = large.items;
-  const Read read = read_piece(entry);
+  bytes_.clear();
+  PieceBuffer buffer(bytes_, strings_ != nullptr ? this : nullptr);
+  const Read read = read_piece(entry, buffer);
+  const size_t work = work_of(buffer.size()) + large.piece.key.size() / kBytesPerUnit;
   if (!read.is_empty) {
-    large.piece.key = large.key;
-    if (strings_ != nullptr && bytes_.size() > kWholePieceBytesMax) {
-      large.piece.value = {};
-      strings_->begin_string(large.piece, bytes_.size());
-      oversized_.swap(bytes_);
+    if (buffer.has_overflowed()) {
+      strings_->end_unsized(bytes_);
     } else {
       large.piece.value = bytes_;
       out.emit(large.piece);
@@ -237,7 +245,7 @@ size_t StoreWalk::emit_piece(MutationSink& out, const Entry* entry) {
     records_.reset();
     large_.reset();
   }
-  return work_of(bytes_.size());
+  return work;
 }
 
 }  // namespace quoris::store

@@ -13,6 +13,8 @@
 // with positional records, is frozen and read to its end. Expired keys are yielded like the rest.
 // A long string keeps the length that it had at its first piece. Its bytes are read from the live
 // value, since replaying a set_range twice does no harm, and are zeros once that value is gone.
+// A huge element is passed on without a copy. If there is no memory for a copy of a huge key, its
+// whole value is read in one step.
 // A store has one walk at a time, because the walk sets the origins.
 // A walk must not span a split. The walk of a store that has split begins with a split mutation.
 #pragma once
@@ -35,12 +37,20 @@ class LongStringSink {
  public:
   virtual ~LongStringSink() = default;
 
-  // The mutation's value is empty.
+  // The mutation's value is ignored.
   virtual void begin_string(const Mutation& put, size_t size) = 0;
   virtual void continue_string(std::string_view piece, bool is_last) = 0;
+
+  // The same for a value of unknown size, whose pieces all come within one step.
+  virtual void begin_unsized(const Mutation& mutation) = 0;
+  virtual void continue_unsized(std::string_view piece) = 0;
+  virtual void end_unsized(std::string_view last_piece) = 0;
+
+  // Returns true if the walk may allocate so many bytes.
+  [[nodiscard]] virtual bool has_memory(size_t bytes) const = 0;
 };
 
-class StoreWalk {
+class StoreWalk final : PieceBuffer::Overflow {
  public:
   // Size of a piece of a large value. Costs so much memory, and as long a slice at least as it
   // takes to read so many elements; each piece names the key again.
@@ -50,7 +60,7 @@ class StoreWalk {
   // Without `strings`, a long string is emitted whole, as a view.
   explicit StoreWalk(Store& store, size_t piece_bytes = kPieceBytes,
                      LongStringSink* strings = nullptr);
-  ~StoreWalk();
+  ~StoreWalk() override;
 
   // Goes on for about `work_max` units: one is an entry, or kBytesPerUnit of it. Views in what is
   // emitted are valid during the call. True: the walk is through.
@@ -65,17 +75,15 @@ class StoreWalk {
 
   [[nodiscard]] const Figures& figures() const { return figures_; }
 
-  // Bytes that a list's changes cost because it is being read, and those of an oversized piece.
-  [[nodiscard]] size_t memory() const {
-    return (list_ == nullptr ? 0 : list_->memory()) + oversized_.size();
-  }
+  // Bytes that a list's changes cost because it is being read.
+  [[nodiscard]] size_t memory() const { return list_ == nullptr ? 0 : list_->memory(); }
 
  private:
   // A large value that is being read.
   struct Large {
-    std::string key;
+    std::string key;  // empty if the value is read in one step
     const LargeValue* value = nullptr;
-    Mutation piece;       // of the next one; its views are set when it is emitted
+    Mutation piece;       // of the next one; its value is set when it is emitted
     uint64_t cursor = 0;  // of its scan, or the offset in a string
     uint64_t items = 0;   // of a list: those emitted
     size_t size = 0;      // of a string
@@ -84,11 +92,14 @@ class StoreWalk {
   void emit_preamble(MutationSink& out);
   size_t visit_entries(MutationSink& out, size_t count);
   size_t emit_small(MutationSink& out, const Entry& entry);
+  size_t emit_at_once(MutationSink& out, Entry& entry);
   size_t begin_large(MutationSink& out);
+  void open_large(Entry& entry);
   size_t emit_piece(MutationSink& out, const Entry* entry);
   size_t continue_large(MutationSink& out);
   size_t continue_string(const Entry* entry);
-  size_t continue_oversized();
+  void on_overflow(size_t offset, std::string_view bytes) override;
+  [[nodiscard]] bool may_copy(std::string_view key) const;
   [[nodiscard]] bool has_pieces(const Entry& entry) const;
 
   // Where the next piece ends.
@@ -97,8 +108,7 @@ class StoreWalk {
     bool is_empty = false;
   };
 
-  // Puts the next piece into bytes_.
-  [[nodiscard]] Read read_piece(const Entry* entry);
+  [[nodiscard]] Read read_piece(const Entry* entry, PieceBuffer& out);
   [[nodiscard]] Mutation mutation_of(const Entry& entry) const;
 
   [[nodiscard]] Keyspace& keyspace() { return store_.db(store_.db_of_origin(origin())); }
@@ -119,8 +129,6 @@ class StoreWalk {
   std::vector<Entry*> batch_;              // of one call
   std::unique_ptr<RecordPieces> records_;  // large_ is this value of a record type
   std::string bytes_;                      // of a piece
-  std::string oversized_;  // a piece with a huge element, which goes to `strings_` in slices
-  size_t oversized_done_ = 0;
   Figures figures_;
 };
 

@@ -241,7 +241,8 @@ class ValueParts::ElementSource final : public Source {
     std::string there;
     std::string gone;
     if (!is_scanned_) {
-      const ScannedElements scanned = scan_elements(entry, cursor_, bytes, there);
+      PieceBuffer buffer(there);
+      const ScannedElements scanned = scan_elements(entry, cursor_, bytes, buffer);
       cursor_ = scanned.cursor;
       is_scanned_ = cursor_ == 0;
       telling.count(scanned.count);

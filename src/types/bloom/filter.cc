@@ -35,13 +35,14 @@ void append_page(std::string& out, size_t layer, const PagedBits& bits, size_t p
 // because the change that adds them is applied too.
 class FilterCursor final : public store::RecordCursor {
  public:
-  bool read(const store::RecordValue& value, size_t bytes, std::string& out) override {
+  bool read(const store::RecordValue& value, size_t bytes, store::PieceBuffer& out) override {
     const auto& filter = static_cast<const Filter&>(value);
     const std::span<const Layer> layers = filter.layers();
-    if (!has_begun_) describe(filter, out);
+    if (!has_begun_) describe(filter, out.held());
     has_begun_ = true;
     // A blank page counts as a few bytes, which bounds the time for a piece of a sparse filter.
     constexpr size_t kBytesPerVisit = 8;
+    std::string record;
     for (size_t visits = 0; layer_ < layers.size(); ++visits) {
       const PagedBits& bits = layers[layer_].bits;
       if (page_ >= bits.page_count()) {
@@ -50,7 +51,9 @@ class FilterCursor final : public store::RecordCursor {
       } else if (visits > 0 && out.size() + visits * kBytesPerVisit >= bytes) {
         return false;
       } else {
-        append_page(out, layer_, bits, page_++);
+        record.clear();
+        append_page(record, layer_, bits, page_++);
+        out.append(record);
       }
     }
     return true;

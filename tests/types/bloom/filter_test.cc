@@ -167,7 +167,8 @@ TEST_CASE("bloom filter: pieces under writes and the writes give an equal filter
     const auto cursor = filter.cursor();
     for (bool is_last = false; !is_last;) {
       std::string piece;
-      is_last = cursor->read(filter, 1, piece);
+      store::PieceBuffer buffer(piece);
+      is_last = cursor->read(filter, 1, buffer);
       apply_run(copy, piece);
       const std::string run = random_run(rng, filter);
       apply_run(filter, run);
@@ -190,7 +191,9 @@ TEST_CASE("bloom filter: the largest one is read, copied and freed in small step
 
   size_t pieces = 1;
   const auto cursor = filter.cursor();
-  for (std::string piece; !cursor->read(filter, 128 << 10, piece); piece.clear()) ++pieces;
+  std::string piece;
+  for (store::PieceBuffer buffer(piece); !cursor->read(filter, 128 << 10, buffer); piece.clear())
+    ++pieces;
   CHECK(pieces > 60);
 
   Breath breath;

@@ -152,7 +152,8 @@ void check_pieces(const store::RecordValue& frozen) {
   const std::unique_ptr<store::RecordCursor> cursor = frozen.cursor();
   for (bool is_last = false; !is_last;) {
     std::string piece;
-    is_last = cursor->read(frozen, 3000, piece);
+    store::PieceBuffer buffer(piece);
+    is_last = cursor->read(frozen, 3000, buffer);
     if (!piece.empty() && !apply_run(*copy, piece)) FAIL("a piece is refused");
   }
   REQUIRE((packed_of(*copy) == packed_of(frozen)));

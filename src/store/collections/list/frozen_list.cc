@@ -17,12 +17,12 @@ FrozenList::~FrozenList() {
   for (Block* block : adopted_) BlockList::release(block);
 }
 
-size_t FrozenList::take(size_t bytes, std::string& out) {
+size_t FrozenList::take(size_t bytes, PieceBuffer& out) {
   size_t items = 0;
   const size_t end = out.size() + bytes;
   for (; next_ < slots_.size() && out.size() < end; ++next_) {
     Block& block = *slots_[next_].block;
-    out.append(block.at(block.begin), block.used());
+    out.append({block.at(block.begin), block.used()});
     items += slots_[next_].count;
   }
   return items;

@@ -8,10 +8,10 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
 #include <vector>
 
 #include "store/collections/list/block_list.h"
+#include "store/piece_buffer.h"
 
 namespace quoris::store {
 
@@ -25,7 +25,7 @@ class FrozenList {
 
   // Whole blocks' items behind `out`, encoded as mutations carry them, until they are `bytes` or
   // more. Returns how many items; 0: there are no more.
-  size_t take(size_t bytes, std::string& out);
+  size_t take(size_t bytes, PieceBuffer& out);
 
   [[nodiscard]] bool is_through() const { return next_ == slots_.size(); }
 

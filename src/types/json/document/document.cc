@@ -59,11 +59,12 @@ std::string inverse_of(const Edit& edit, Value target) {
 // empty, and is filled by the records that follow.
 class DocumentCursor final : public store::RecordCursor {
  public:
-  bool read(const store::RecordValue& value, size_t bytes, std::string& out) override {
+  bool read(const store::RecordValue& value, size_t bytes, store::PieceBuffer& out) override {
     const Value root = static_cast<const Document&>(value).root();
     if (next_.empty()) {
-      append_record(out, {.bytes = shallow({}, root)});
-      if (root.container() == nullptr) return true;
+      const Container* const top = root.container();
+      append_edit(out, {.bytes = top == nullptr ? root.bytes() : std::string_view()}, top);
+      if (top == nullptr) return true;
       next_.push_back(0);
     }
     do {
@@ -73,15 +74,16 @@ class DocumentCursor final : public store::RecordCursor {
   }
 
  private:
-  // Returns a packed name and a value, without the items of a container.
-  static std::string shallow(std::string_view name, Value value) {
-    std::string bytes(name);
-    if (value.container() == nullptr) return bytes.append(value.bytes());
-    packed::append_header(bytes, value.kind(), 0);
-    return bytes;
+  // If there is a `child`, it follows the edit's bytes, without its items.
+  static void append_edit(store::PieceBuffer& out, const Edit& edit, const Container* child) {
+    std::string header;
+    if (child != nullptr) packed::append_header(header, child->kind(), 0);
+    append_record_head(out.held(), edit, edit.bytes.size() + header.size());
+    out.append(edit.bytes);
+    out.append(header);
   }
 
-  void read_slot(Value root, std::string& out) {
+  void read_slot(Value root, store::PieceBuffer& out) {
     const Position position = Position(next_).first(next_.size() - 1);
     const Container* const container = root.descend(position).value_or(Value()).container();
     QUORIS_ASSERT(container != nullptr);
@@ -91,11 +93,12 @@ class DocumentCursor final : public store::RecordCursor {
       return;
     }
     const Container::Slot& slot = container->slots()[container->locate(next_.back()).slot];
-    const std::string child = slot.child ? shallow(slot.run(), Value(*slot.child)) : "";
-    append_record(out, {.operation = splice_of(container->kind()),
-                        .position = position,
-                        .index = next_.back(),
-                        .bytes = slot.child ? child : slot.run()});
+    append_edit(out,
+                {.operation = splice_of(container->kind()),
+                 .position = position,
+                 .index = next_.back(),
+                 .bytes = slot.run()},
+                slot.child ? &*slot.child : nullptr);
     if (slot.child) return next_.push_back(0);
     next_.back() += slot.count;
   }

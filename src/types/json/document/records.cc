@@ -41,13 +41,17 @@ Operation splice_of(Kind kind) {
   return kind == Kind::array ? Operation::splice_array : Operation::splice_object;
 }
 
-void append_record(std::string& out, const Edit& edit) {
+void append_record_head(std::string& out, const Edit& edit, size_t size) {
   out.push_back(static_cast<char>(edit.operation));
   append_varint(out, edit.position.size());
   for (const uint32_t index : edit.position) append_varint(out, index);
   append_varint(out, edit.index);
   append_varint(out, edit.removed);
-  append_varint(out, edit.bytes.size());
+  append_varint(out, size);
+}
+
+void append_record(std::string& out, const Edit& edit) {
+  append_record_head(out, edit, edit.bytes.size());
   out.append(edit.bytes);
 }
 

@@ -41,6 +41,8 @@ struct Edit {
 [[nodiscard]] Operation splice_of(Kind kind);
 
 void append_record(std::string& out, const Edit& edit);
+// Appends the record up to its bytes, of which the caller then appends `size`.
+void append_record_head(std::string& out, const Edit& edit, size_t size);
 
 class RecordReader {
  public:

@@ -15,16 +15,14 @@ constexpr size_t kEntriesOfHashPart = 512;
 
 class StreamCursor final : public RecordCursor {
  public:
-  [[nodiscard]] bool read(const RecordValue& value, size_t bytes, std::string& out) override {
-    records_.clear();
-    pieces_.take(static_cast<const StreamValue&>(value), bytes, records_);
-    records_.swap_bytes(out);
+  [[nodiscard]] bool read(const RecordValue& value, size_t bytes, PieceBuffer& out) override {
+    StreamRecords records(out);
+    pieces_.take(static_cast<const StreamValue&>(value), bytes, records);
     return pieces_.is_through();
   }
 
  private:
   StreamPieces pieces_;
-  StreamRecords records_;
 };
 
 }  // namespace

@@ -9,17 +9,28 @@
 
 namespace quoris::store {
 
+namespace {
+
+constexpr size_t kCopiedNameBytesMax = size_t{256} << 10;
+
+bool is_long_stream_name(std::string_view name) { return name.size() > kCopiedNameBytesMax; }
+
+}  // namespace
+
 // --- writing ------------------------------------------------------------------------------------
 
+void StreamRecords::put(const StringView& element) {
+  if (piece_ != nullptr) return piece_->append_element(element);
+  packed::append(bytes_, element);
+}
+
 void StreamRecords::number(uint64_t value) {
-  packed::append(bytes_, {.is_integer = true, .integer = static_cast<int64_t>(value), .bytes = {}});
+  put({.is_integer = true, .integer = static_cast<int64_t>(value), .bytes = {}});
 }
 
 void StreamRecords::kind(StreamRecord kind) { number(static_cast<uint64_t>(kind)); }
 
-void StreamRecords::text(std::string_view text) {
-  packed::append(bytes_, packed::best_element(text));
-}
+void StreamRecords::text(std::string_view text) { put(packed::best_element(text)); }
 
 void StreamRecords::id(StreamId id) {
   number(id.ms - before_.ms);
@@ -42,17 +53,20 @@ void StreamRecords::state(const StreamState& state) {
 
 void StreamRecords::entry(const StreamEntry& entry) {
   names_.clear();
-  entry.for_each([this](const StringView& field, const StringView& /*value*/) {
-    packed::append(names_, field);
+  bool is_too_long = false;
+  entry.for_each([&](const StringView& field, const StringView& /*value*/) {
+    is_too_long |= piece_ != nullptr && names_.size() + field.bytes.size() > kCopiedNameBytesMax;
+    if (!is_too_long) packed::append(names_, field);
   });
-  const bool is_alike = names_ == names_before_;
+  if (is_too_long) names_.clear();
+  const bool is_alike = !is_too_long && names_ == names_before_;
   names_before_.swap(names_);
   kind(is_alike ? StreamRecord::alike : StreamRecord::entry);
   id(entry.id);
   if (!is_alike) number(entry.fields);
   entry.for_each([&](const StringView& field, const StringView& value) {
-    if (!is_alike) packed::append(bytes_, field);
-    packed::append(bytes_, value);
+    if (!is_alike) put(field);
+    put(value);
   });
 }
 
@@ -444,17 +458,17 @@ void StreamPieces::take(const StreamValue& stream, size_t bytes, StreamRecords& 
     part_ = Part::entries;
   }
   if (part_ == Part::entries) take_entries(stream, bytes, out);
-  while (part_ == Part::groups && out.bytes().size() < bytes) take_group(stream, bytes, out);
+  while (part_ == Part::groups && out.size() < bytes) take_group(stream, bytes, out);
   if (part_ == Part::producers) take_producers(stream, bytes, out);
 }
 
 void StreamPieces::take_entries(const StreamValue& stream, size_t bytes, StreamRecords& out) {
-  bool is_full = out.bytes().size() >= bytes;
+  bool is_full = out.size() >= bytes;
   if (is_full) return;
   stream.forward(next_, kStreamIdMax, [&](const StreamEntry& entry) {
     out.entry(entry);
     next_ = next_id(entry.id);
-    is_full = out.bytes().size() >= bytes;
+    is_full = out.size() >= bytes;
     return !is_full;
   });
   // Behind the last id of all there is nothing, and next_ would begin anew.
@@ -464,7 +478,12 @@ void StreamPieces::take_entries(const StreamValue& stream, size_t bytes, StreamR
 }
 
 void StreamPieces::take_group(const StreamValue& stream, size_t bytes, StreamRecords& out) {
-  const auto place = stream.groups().lower_bound(group_);
+  auto place = stream.groups().lower_bound(group_);
+  for (; place != stream.groups().end() && is_long_stream_name(place->first); ++place) {
+    const StreamGroup& whole = place->second;
+    out.group(place->first, whole.last_id, whole.entries_read);
+    for (const auto& named : whole.consumers()) take_whole_consumer(whole, named.second, out);
+  }
   if (place == stream.groups().end()) {
     part_ = Part::producers;
     return;
@@ -478,16 +497,28 @@ void StreamPieces::take_group(const StreamValue& stream, size_t bytes, StreamRec
   out.group(name, group.last_id, group.entries_read);
   auto consumer = group.consumers().lower_bound(consumer_);
   while (consumer != group.consumers().end()) {
+    if (is_long_stream_name(consumer->first)) {
+      take_whole_consumer(group, consumer->second, out);
+      ++consumer;
+      continue;
+    }
     if (consumer->first != consumer_) next_ = {};
     consumer_ = consumer->first;
     if (!take_pending(group, consumer->second, bytes, out)) return;
     consumer_ += kBehind;
     next_ = {};
     ++consumer;
-    if (out.bytes().size() >= bytes) return;
+    if (out.size() >= bytes) return;
   }
   group_ += kBehind;
   consumer_.clear();
+}
+
+void StreamPieces::take_whole_consumer(const StreamGroup& group, const StreamConsumer& consumer,
+                                       StreamRecords& out) {
+  next_ = {};
+  take_pending(group, consumer, SIZE_MAX, out);
+  next_ = {};
 }
 
 bool StreamPieces::take_pending(const StreamGroup& group, const StreamConsumer& consumer,
@@ -498,7 +529,7 @@ bool StreamPieces::take_pending(const StreamGroup& group, const StreamConsumer& 
     const StreamPending& pending = group.pending_after(hint, *at);
     out.pending(*at, pending.delivered_ms, pending.deliveries);
     next_ = next_id(*at);
-    if (out.bytes().size() >= bytes && std::next(at) != consumer.pending.end()) return false;
+    if (out.size() >= bytes && std::next(at) != consumer.pending.end()) return false;
   }
   return true;
 }
@@ -511,7 +542,8 @@ void StreamPieces::take_producers(const StreamValue& stream, size_t bytes, Strea
       auto tracked = name == producer_ ? producer.iids.lower_bound(iid_) : producer.iids.begin();
       for (; tracked != producer.iids.end(); ++tracked) {
         out.iid(name, tracked->iid, tracked->entry);
-        if (out.bytes().size() < bytes) continue;
+        if (out.size() < bytes || is_long_stream_name(name) || is_long_stream_name(tracked->iid))
+          continue;
         producer_ = name;
         iid_ = tracked->iid + kBehind;
         return;

@@ -68,6 +68,11 @@ enum class StreamRecord : uint8_t {
 // Writes a run.
 class StreamRecords {
  public:
+  StreamRecords() = default;
+
+  // Writes to `piece`, and leaves bytes() empty.
+  explicit StreamRecords(PieceBuffer& piece) : piece_(&piece) {}
+
   void state(const StreamState& state);
   void entry(const StreamEntry& entry);
   void added(uint64_t added, StreamId id, std::span<const std::string_view> fields_and_values);
@@ -88,7 +93,9 @@ class StreamRecords {
 
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
 
-  [[nodiscard]] bool is_empty() const { return bytes_.empty(); }
+  [[nodiscard]] size_t size() const { return piece_ != nullptr ? piece_->size() : bytes_.size(); }
+
+  [[nodiscard]] bool is_empty() const { return size() == 0; }
 
   // Exchanges the run with an empty string, without a copy.
   void swap_bytes(std::string& other) { bytes_.swap(other); }
@@ -97,12 +104,14 @@ class StreamRecords {
   void clear();
 
  private:
+  void put(const StringView& element);
   void kind(StreamRecord kind);
   void number(uint64_t value);
   void text(std::string_view text);
   void id(StreamId id);
   void time(int64_t ms);
 
+  PieceBuffer* piece_ = nullptr;
   std::string bytes_;
   StreamId before_;
   uint64_t time_before_ = 0;
@@ -137,6 +146,7 @@ void record_expired_iids(const StreamProducers& producers, int64_t now_ms, size_
                          StreamRecords& out);
 
 // Reads a stream in pieces while it is changed: what is there from the first to the last is met.
+// A piece never ends at a very long name, because the position would be a copy of that name.
 class StreamPieces {
  public:
   // Writes records of about `bytes`, at least one. `stream` is the same each time.
@@ -149,6 +159,8 @@ class StreamPieces {
 
   void take_entries(const StreamValue& stream, size_t bytes, StreamRecords& out);
   void take_group(const StreamValue& stream, size_t bytes, StreamRecords& out);
+  void take_whole_consumer(const StreamGroup& group, const StreamConsumer& consumer,
+                           StreamRecords& out);
   // True: all of its consumer's entries were taken.
   bool take_pending(const StreamGroup& group, const StreamConsumer& consumer, size_t bytes,
                     StreamRecords& out);
