@@ -46,6 +46,7 @@ Release first_release_with(Feature feature) {
     case Feature::search:
       return {.major_number = 0, .minor_number = 5};
     case Feature::lasting_locks:
+    case Feature::query_jobs:
     case Feature::query_settings:
     case Feature::client_limits:
     case Feature::safe_healing:

@@ -28,6 +28,7 @@ enum class Feature : uint8_t {
   key_moves,       // store::DataFormat::key_moves
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
+  query_jobs,      // primaries run a query's slices unasked, fold its rows, and serve deep pages
   query_settings,  // members obey the `search-*` settings
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected

@@ -11,6 +11,7 @@ namespace quoris::search::pipeline_errors {
 
 inline constexpr const char* kNoMemory =
     "OOM the query needs more memory than this node has for queries; ask for fewer rows or fields";
+inline constexpr const char* kBadPartial = "ERR a node sent a malformed part of the result";
 inline constexpr const char* kSyntax = "Syntax error in the expression near '{}'";
 inline constexpr const char* kTooDeep = "ERR the expression is nested deeper than 128 levels";
 inline constexpr const char* kTooLong = "ERR the expressions have more than 65536 nodes";

@@ -5,53 +5,32 @@
 #include <deque>
 #include <limits>
 
+#include "base/field_codec.h"
 #include "search/aggregate/key_numbering.h"
+#include "search/aggregate/subtotal.h"
 
 namespace quoris::search {
 namespace {
 
-// The state of one reducer in one group.
+// The state of one reducer in one group, unless that is a Subtotal.
 struct Reduction {
   uint64_t count = 0;
-  double value = 0;    // the sum, the extreme, or STDDEV's mean
+  double mean = 0;     // for STDDEV
   double squares = 0;  // of the deviations from that mean
   // The numbers of kept values: TOLIST's first and last, or FIRST_VALUE's value and sort key.
   // QUANTILE and RANDOM_SAMPLE have the position of their list in `first`.
   uint32_t first = 0;
   uint32_t last = 0;
 
-  void add_number(Reducer::Kind kind, double number) {
-    ++count;
-    if (kind == Reducer::Kind::min) {
-      value = count == 1 ? number : std::fmin(value, number);
-    } else if (kind == Reducer::Kind::max) {
-      value = count == 1 ? number : std::fmax(value, number);
-    } else if (kind == Reducer::Kind::stddev) {  // Welford's method
-      const double deviation = number - value;
-      value += deviation / static_cast<double>(count);
-      squares += deviation * (number - value);
-    } else {
-      value += number;
-    }
+  // Welford's method.
+  void add_to_deviation(double number) {
+    const double deviation = number - mean;
+    mean += deviation / static_cast<double>(++count);
+    squares += deviation * (number - mean);
   }
 
-  [[nodiscard]] double number(Reducer::Kind kind) const {
-    using Limits = std::numeric_limits<double>;
-    const auto size = static_cast<double>(count);
-    switch (kind) {
-      case Reducer::Kind::sum:
-        return value;
-      case Reducer::Kind::min:
-        return count == 0 ? Limits::infinity() : value;
-      case Reducer::Kind::max:
-        return count == 0 ? -Limits::infinity() : value;
-      case Reducer::Kind::avg:
-        return count == 0 ? Limits::quiet_NaN() : value / size;
-      case Reducer::Kind::stddev:
-        return count < 2 ? 0 : std::sqrt(squares / (size - 1));
-      default:
-        return size;
-    }
+  [[nodiscard]] double standard_deviation() const {
+    return count < 2 ? 0 : std::sqrt(squares / static_cast<double>(count - 1));
   }
 };
 
@@ -64,7 +43,12 @@ class GroupStage final : public RowStage {
         distinct_(secret, memory),
         firsts_(secret, memory),
         charge_(memory),
-        offsets_(step.keys.size()) {}
+        offsets_(step.keys.size()) {
+    for (const Reducer& reducer : step.reducers) {
+      positions_.push_back(has_subtotal(reducer) ? subtotals_per_group_++
+                                                 : reductions_per_group_++);
+    }
+  }
 
   // Each call finds one group of the row, or feeds one value to one reducer.
   Flow push(CellRow& row, RowContext& context) override {
@@ -86,8 +70,14 @@ class GroupStage final : public RowStage {
     Cell cell;
     for (std::string_view key = groups_.key(pulled_++); take_cell(key, cell);) row[column++] = cell;
     for (const Reducer& reducer : step_.reducers) {
-      row[column++] = result_of(reducer, reductions_.front(), context);
-      reductions_.pop_front();
+      if (has_subtotal(reducer)) {
+        context.touch(subtotals_.front().memory());
+        row[column++] = Cell::of(subtotals_.front().result(reducer));
+        subtotals_.pop_front();
+      } else {
+        row[column++] = result_of(reducer, reductions_.front(), context);
+        reductions_.pop_front();
+      }
     }
     return Flow::pass;
   }
@@ -122,22 +112,38 @@ class GroupStage final : public RowStage {
       has_more_groups_ = offset != 0;
     }
     context.steps += step_.keys.size();
+    const size_t known = groups_.size();
     group_ = groups_.number(key_, context);
-    const size_t added = groups_.size() * step_.reducers.size() - reductions_.size();
-    if (added > 0 && context.check_memory(charge_.add(added * sizeof(Reduction)))) {
-      reductions_.resize(reductions_.size() + added);
+    const size_t bytes =
+        subtotals_per_group_ * sizeof(Subtotal) + reductions_per_group_ * sizeof(Reduction);
+    if (groups_.size() > known && context.check_memory(charge_.add(bytes))) {
+      subtotals_.resize(subtotals_.size() + subtotals_per_group_);
+      reductions_.resize(reductions_.size() + reductions_per_group_);
     }
+  }
+
+  void add_to_subtotal(const Reducer& reducer, const CellRow& row, RowContext& context) {
+    Subtotal& subtotal = subtotals_[group_ * subtotals_per_group_ + positions_[reducer_]];
+    const size_t before = subtotal.memory();
+    if (step_.subtotals && row[*step_.subtotals].has_value()) {
+      if (reducer_ == 0) encoded_ = FieldReader(row[*step_.subtotals].bytes);
+      if (!subtotal.add_encoded(reducer, encoded_))
+        context.fail({Errc::corrupt, pipeline_errors::kBadPartial});
+    } else {
+      subtotal.add(reducer, row, context);
+    }
+    context.check_memory(charge_.add(subtotal.memory() - before));
   }
 
   // Returns false while TOLIST or RANDOM_SAMPLE has more items of this row to add.
   bool reduce(const CellRow& row, RowContext& context) {
     const Reducer& reducer = step_.reducers[reducer_];
-    const size_t position = group_ * step_.reducers.size() + reducer_;
-    Reduction& reduction = reductions_[position];
-    if (reducer.kind == Reducer::Kind::count) {
-      ++reduction.count;
+    if (has_subtotal(reducer)) {
+      add_to_subtotal(reducer, row, context);
       return true;
     }
+    const size_t position = group_ * reductions_per_group_ + positions_[reducer_];
+    Reduction& reduction = reductions_[position];
     const Cell& cell = row[reducer.column];
     if (reducer.kind == Reducer::Kind::count_distinct) {
       add_distinct(position, cell, context);
@@ -151,8 +157,8 @@ class GroupStage final : public RowStage {
     } else {
       context.touch(cell.bytes.size());
       const std::optional<double> number = cell.to_number();
-      if (number && reducer.kind != Reducer::Kind::quantile) {
-        reduction.add_number(reducer.kind, *number);
+      if (number && reducer.kind == Reducer::Kind::stddev) {
+        reduction.add_to_deviation(*number);
       } else if (number && !std::isnan(*number)) {
         append(quantiles_, reduction, *number, context);
       }
@@ -238,7 +244,9 @@ class GroupStage final : public RowStage {
       });
     }
     if (kind == Reducer::Kind::first_value) return unpacked(firsts_.key(reduction.first));
-    if (kind != Reducer::Kind::to_list) return Cell::of(reduction.number(kind));
+    if (kind == Reducer::Kind::stddev) return Cell::of(reduction.standard_deviation());
+    if (kind == Reducer::Kind::count_distinct)
+      return Cell::of(static_cast<double>(reduction.count));
     return context.list([&](const auto& add) {
       uint32_t number = reduction.first;
       for (uint64_t i = 0; i < reduction.count; ++i, number = successors_[number]) {
@@ -255,7 +263,11 @@ class GroupStage final : public RowStage {
   std::deque<std::vector<double>> quantiles_;
   std::deque<std::vector<size_t>> samples_;
   std::deque<Reduction> reductions_;  // by group, and then by reducer
-  std::deque<uint32_t> successors_;   // links the distinct values of each reduction
+  std::deque<Subtotal> subtotals_;    // likewise
+  size_t reductions_per_group_ = 0;
+  size_t subtotals_per_group_ = 0;
+  std::vector<size_t> positions_;    // of each reducer within its group's reductions or subtotals
+  std::deque<uint32_t> successors_;  // links the distinct values of each reduction
   MemoryCharge charge_;
   std::string key_;
   size_t pulled_ = 0;
@@ -267,6 +279,7 @@ class GroupStage final : public RowStage {
   size_t group_ = 0;
   size_t reducer_ = 0;
   size_t item_offset_ = 0;
+  FieldReader encoded_{std::string_view()};
 };
 
 }  // namespace

@@ -62,6 +62,8 @@ struct Reducer {
 struct GroupStep {
   std::vector<size_t> keys{};
   std::vector<Reducer> reducers{};
+  // A row with a value in this column stands for several. The value has a Subtotal per reducer.
+  std::optional<size_t> subtotals{};
 };
 
 using PipelineStep = std::variant<ExpressionStep, ArrangeStep, GroupStep>;

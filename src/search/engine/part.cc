@@ -21,6 +21,7 @@ Part::Part(Engine& engine, Request request, Scope scope, JobOptions options)
       scope_(std::move(scope)),
       options_(std::move(options)) {
   options_.breather = engine.state().breather;
+  options_.secret = engine.state().store.db(DbIndex{0}).secret();
 }
 
 Result<PartState> Part::run(int64_t now_ms, Work& work) {

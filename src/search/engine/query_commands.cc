@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "search/engine/answer.h"
+#include "search/engine/atomic_loop.h"
 #include "search/engine/errors.h"
 #include "search/engine/expiry.h"
 #include "search/engine/part.h"
@@ -43,28 +44,25 @@ class QueryCommand final : public PausedCommand {
     if (request_.schema && !require_access(context, *request_.schema, KeyAccess::read)) return true;
     if (advance(context, host.slice())) return true;
     return host.monotonic_ms() - began_ms_ >= request_.timeout_ms &&
-           give_up(context, engine_errors::kTimeout);
+           fail(context, is_building_ ? engine_errors::kBuilding : engine_errors::kTimeout);
   }
 
   void run_to_end(DataContext& context) {
     const bool has_timed_out = context.search()->has_timed_out();
-    for (size_t steps = 0; steps < kAtomicStepsMax && !(has_timed_out && is_building_);) {
-      Work slice(kStepsPerMs);
-      if (advance(context, slice)) return;
-      steps += slice.spent() + 1;
+    const Result<PartState> state = AtomicLoop().run([&](Work& work) {
+      if (advance(context, work)) return PartState::done;
       context.breathe();
-    }
-    give_up(context, engine_errors::kTooLongToBeAtomic);
+      if (!is_building_) return PartState::running;
+      if (has_timed_out) fail(context, engine_errors::kBuilding);
+      return has_timed_out ? PartState::done : PartState::building;
+    });
+    if (!state) fail(context, state.error().message);
   }
 
  private:
   static bool fail(DataContext& context, std::string_view message) {
     context.reply().error(message);
     return true;
-  }
-
-  bool give_up(DataContext& context, std::string_view message) const {
-    return fail(context, is_building_ ? engine_errors::kBuilding : message);
   }
 
   bool advance(DataContext& context, Work& work) {

@@ -5,6 +5,7 @@
 
 namespace quoris::search::request_errors {
 
+using pipeline_errors::kBadPartial;
 using pipeline_errors::make;
 
 inline constexpr const char* kArity = "ERR wrong number of arguments for '{}' command";
@@ -40,7 +41,6 @@ inline constexpr const char* kNoField = "No such field";
 inline constexpr const char* kNoTagField = "Not a tag field";
 inline constexpr const char* kCostlyPath = "ERR the path `{}` exceeds a limit of JSON paths";
 inline constexpr const char* kLostDocument = "TRYAGAIN the keys changed during the query";
-inline constexpr const char* kBadPartial = "ERR a node sent a malformed part of the result";
 inline constexpr const char* kNoCursorToRead = "Cursor not found";
 inline constexpr const char* kNoCursorToDelete = "Cursor does not exist";
 inline constexpr const char* kTooManyCursors =

@@ -11,6 +11,14 @@
 
 namespace quoris::search {
 
+char* HitContext::copy_row(RowArena& records, std::string_view key, const CellRow& cells) {
+  const std::span<char> record = add_record(records, key, cells);
+  row.check_memory(!record.empty());
+  row.touch(record.size());
+  breath.copied(record.size());
+  return record.data();
+}
+
 Cell HitReader::read(const CellSource& source) {
   using Kind = CellSource::Kind;
   const auto or_missing = [](const auto& value) { return value ? Cell::of(*value) : Cell(); };
@@ -52,6 +60,27 @@ const Document& HitReader::document() {
     QUORIS_ASSERT(document_ != nullptr);
   }
   return *document_;
+}
+
+void HitReader::append_tie_breaker(std::string& key, bool is_reversed) {
+  const uint64_t version = raw(document().version());
+  append_sort_key(key, is_reversed ? ~version : version);
+  if (is_reversed) {
+    append_sort_key(key, Cell::of(document().key()), true);
+  } else {
+    key += document().key();
+  }
+  context_.row.touch(key.size());
+}
+
+void HitReader::note_due_times() {
+  const DocumentTable& documents = view_.index.documents();
+  int64_t& earliest_ms = context_.earliest_expiry_ms;
+  if (std::min(documents.due_keys().earliest_ms(), documents.due_fields().earliest_ms()) <
+      earliest_ms) {
+    const DueTimes due = document().due();
+    earliest_ms = std::min({earliest_ms, due.key_ms, due.field_ms});
+  }
 }
 
 Cell HitReader::read_entry(const CellSource& source) {

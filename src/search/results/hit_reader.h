@@ -16,6 +16,9 @@ struct HitContext {
   RowContext row;
   Breath breath;
   int64_t earliest_expiry_ms = kNeverDue;  // lowered by each hash field that is read
+
+  // Returns the new record, or null after a failure.
+  char* copy_row(RowArena& records, std::string_view key, const CellRow& cells);
 };
 
 // It lives within one slice. REQUIRES: the hit's document is in the index.
@@ -27,6 +30,11 @@ class HitReader {
   // The cell is valid until the slice ends or the scratch memory is cleared.
   [[nodiscard]] Cell read(const CellSource& source);
   [[nodiscard]] const Document& document();
+
+  // Appends the end of the hit's sort key: its version and its key.
+  void append_tie_breaker(std::string& key, bool is_reversed);
+  // Lowers the context's earliest expiry to the document's.
+  void note_due_times();
 
  private:
   [[nodiscard]] Cell read_entry(const CellSource& source);

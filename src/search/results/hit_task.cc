@@ -7,13 +7,15 @@
 #include <deque>
 
 #include "search/index/index.h"
+#include "search/results/change_watch.h"
+#include "search/results/deep_page.h"
 #include "search/results/hit_reader.h"
 #include "search/results/part_task.h"
 
 namespace quoris::search {
 namespace {
 
-class HitTask final : public PartTask {
+class HitTask final : public PartTask, private ChangeWatch::Listener {
  public:
   HitTask(const Request& request, JobOptions options)
       : request_(request),
@@ -26,14 +28,10 @@ class HitTask final : public PartTask {
         charge_(options_.memory) {}
 
   Result<bool> run(const PartView& view, Work& work) override {
-    // To outrun the writers, a slice takes two more hits for each write during the pause.
-    size_t extra_hits = removals_ == nullptr ? 0 : 2 * (view.index.changes() - changes_);
-    if (removals_ == nullptr) {
-      clear(view);
-      expired_.at_ms = view.scope.now_ms;
-    } else if (!follow_changes(view, work)) {
-      return false;
-    }
+    if (!watch_.has_paused()) clear(view);
+    if (!watch_.resume(view, work, *this)) return false;
+    // To outrun the writers, a slice takes two more hits for each change during the pause.
+    size_t extra_hits = 2 * watch_.recent();
     while (!is_done_) {
       advance(view, work);
       work.spend(std::exchange(context_.row.steps, 0));
@@ -43,8 +41,7 @@ class HitTask final : public PartTask {
       --extra_hits;
     }
     if (is_done_) return true;
-    if (removals_ == nullptr) removals_ = view.index.watch_removals();
-    changes_ = view.index.changes();
+    watch_.pause(view);
     return false;
   }
 
@@ -128,13 +125,7 @@ class HitTask final : public PartTask {
         {.doc = hit.doc & (kEndOfDocs >> 2), .is_live = true, .is_kept = false, .record = nullptr});
     ++attempt_.total;
     HitReader reader(view, context_, hit);
-    const DocumentTable& documents = view.index.documents();
-    int64_t& earliest_ms = context_.earliest_expiry_ms;
-    if (std::min(documents.due_keys().earliest_ms(), documents.due_fields().earliest_ms()) <
-        earliest_ms) {
-      const DueTimes due = reader.document().due();
-      earliest_ms = std::min({earliest_ms, due.key_ms, due.field_ms});
-    }
+    reader.note_due_times();
     if (plan_.window.end == 0) return;
     const bool is_full = attempt_.is_selecting && heap_.size() == capacity();
     if (is_full && is_outscored(reader, heap_.front())) return;
@@ -179,25 +170,18 @@ class HitTask final : public PartTask {
       context_.row.touch(key_.size());
       if (cutoff != nullptr && key_ > *cutoff) return false;
     }
-    const uint64_t version = raw(reader.document().version());
-    append_sort_key(key_, plan_.reverses_ties ? ~version : version);
-    if (plan_.reverses_ties) {
-      append_sort_key(key_, Cell::of(reader.document().key()), true);
-    } else {
-      key_ += reader.document().key();
-    }
-    context_.row.touch(key_.size());
+    reader.append_tie_breaker(key_, plan_.reverses_ties);
     return cutoff == nullptr || key_ < *cutoff;
   }
 
   void copy(HitReader& reader, std::string_view key, SeenHit& seen) {
     cells_.clear();
-    for (const RowInput& input : plan_.inputs) cells_.push_back(reader.read(input.source));
-    const std::span<char> record = add_record(records_, key, cells_);
-    context_.row.check_memory(!record.empty());
-    context_.row.touch(record.size());
-    context_.breath.copied(record.size());
-    seen.record = record.data();
+    if (options_.only_references) {
+      read_reference(plan_, reader, context_.row, cells_);
+    } else {
+      for (const RowInput& input : plan_.inputs) cells_.push_back(reader.read(input.source));
+    }
+    seen.record = context_.copy_row(records_, key, cells_);
   }
 
   void copy_last(const PartView& view) {
@@ -241,31 +225,13 @@ class HitTask final : public PartTask {
     is_done_ = true;
   }
 
-  // Cancels the hits that are gone. Returns false if the budget did not suffice.
-  bool follow_changes(const PartView& view, Work& work) {
-    constexpr size_t kStepsToCancel = 20;
-    if (std::exchange(changes_, view.index.changes()) != view.index.changes()) note_change(view);
-    if (std::exchange(removals_->has_overflowed, false)) start_over(view);
-    // The writers have paid far more for these, and the job must keep pace with them.
-    for (const DocId doc : removals_->docs) cancel(doc);
-    removals_->docs.clear();
-    while (const auto* due = view.index.documents().due_keys().next(expired_, view.scope.now_ms)) {
-      expired_ = *due;
-      note_change(view);
-      cancel(due->doc);
-      work.spend(kStepsToCancel);
-      if (work.is_spent()) return false;
-    }
-    return true;
-  }
-
-  void note_change(const PartView& view) {
+  void note_change(const PartView& view) override {
     attempt_.is_current = false;
     may_have_dead_hits_ = true;
     if (plan_.query.nearest) clear(view);  // KNN yields its whole answer again
   }
 
-  void cancel(DocId doc) {
+  void cancel(DocId doc) override {
     const auto seen = std::partition_point(seen_.begin(), seen_.end(),
                                            [doc](const SeenHit& one) { return one.doc < doc; });
     if (seen == seen_.end() || seen->doc != doc || !seen->is_live) return;
@@ -275,7 +241,7 @@ class HitTask final : public PartTask {
     if (seen->record != nullptr) cancel_record(seen->record);
   }
 
-  void start_over(const PartView& view) {
+  void start_over(const PartView& view) override {
     context_.matcher = Matcher(plan_.query, plan_.scorer, options_.statistics);
     rounds_ = 0;
     clear(view);
@@ -316,10 +282,7 @@ class HitTask final : public PartTask {
   size_t rounds_ = 0;  // how often the matcher has reached the end
   bool may_have_dead_hits_ = false;
   bool is_done_ = false;
-
-  std::shared_ptr<RemovalLog> removals_;  // from the first pause on
-  uint64_t changes_ = 0;
-  DueList::Item expired_;
+  ChangeWatch watch_;
 
   std::string key_;
   CellRow cells_;

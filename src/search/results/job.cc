@@ -186,6 +186,10 @@ Job::Job(const Request& request, JobOptions options) {
     task_ = std::make_unique<InfoTask>();
   } else if (request.kind == RequestKind::tag_values) {
     task_ = std::make_unique<TagValuesTask>(request, std::move(options));
+  } else if (!options.page.empty()) {
+    task_ = make_page_task(request, std::move(options));
+  } else if (options.may_fold && request.plan->folded_step) {
+    task_ = make_fold_task(request, options);
   } else {
     task_ = make_hit_task(request, std::move(options));
   }

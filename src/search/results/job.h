@@ -7,9 +7,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/breath.h"
+#include "base/hash.h"
 #include "base/ids.h"
 #include "base/result.h"
 #include "search/memory_account.h"
@@ -36,6 +38,11 @@ struct JobOptions {
   bool only_statistics = false;
   // No other part will be merged, so the documents before a deep page need not be copied.
   bool is_only_part = false;
+  bool may_fold = true;  // false if a node of 0.5.0 may merge the answer
+  // The two rounds of a DeepPage.
+  bool only_references = false;
+  std::string page{};
+  HashSecret secret{};  // for the tables of GROUPBY
   MemoryAccount* memory = nullptr;
   Breather* breather = nullptr;  // for one huge document
 };

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "search/aggregate/pipeline.h"
-#include "search/aggregate/record_sorter.h"
 #include "search/results/errors.h"
+#include "search/results/partials_stage.h"
 #include "search/results/replies.h"
 #include "search/results/request_plan.h"
 
@@ -22,52 +22,13 @@ struct MergedRows {
 
 namespace {
 
-// Yields the rows of all parts that lie in the plan's window, in the order of their rank.
-class PartialsStage final : public RowStage {
- public:
-  PartialsStage(const RequestPlan& plan, std::vector<Partial> partials, MemoryAccount* memory)
-      : plan_(plan), sorter_(plan.window.end, memory), charge_(memory) {
-    for (Partial& partial : partials) {
-      position_ += partial.skipped;
-      for (std::string& block : partial.blocks) blocks_.push_back(std::move(block));
-    }
-  }
-
-  Flow pull(CellRow& row, RowContext& context) override {
-    if (!unread_.empty()) {
-      RowRecord record;
-      if (!take_record(unread_, record)) return malformed(context);
-      if (record.is_live && sorter_.wants(record.key)) sorter_.add(record, context);
-      return Flow::again;
-    }
-    if (next_block_ < blocks_.size()) {
-      unread_ = blocks_[next_block_++];
-      context.check_memory(charge_.add(unread_.size()));
-      return Flow::again;
-    }
-    std::optional<std::string_view> cells = sorter_.take(context);
-    if (!cells || position_ >= plan_.window.end) return Flow::stop;
-    if (position_++ < plan_.window.first) return Flow::again;
-    for (const RowInput& input : plan_.inputs) {
-      if (!take_cell(*cells, row[input.column])) return malformed(context);
-    }
-    return cells->empty() ? Flow::pass : malformed(context);
-  }
-
- private:
-  static Flow malformed(RowContext& context) {
-    context.fail({Errc::corrupt, request_errors::kBadPartial});
-    return Flow::stop;
-  }
-
-  const RequestPlan& plan_;
-  std::vector<std::string> blocks_;
-  size_t next_block_ = 0;
-  std::string_view unread_;
-  RecordSorter sorter_;
-  size_t position_ = 0;
-  MemoryCharge charge_;
-};
+RecordLayout record_layout_of(const RequestPlan& plan) {
+  RecordLayout layout;
+  for (const RowInput& input : plan.inputs) layout.columns.push_back(input.column);
+  if (plan.folded_step)
+    layout.subtotals = std::get<GroupStep>(plan.steps[*plan.folded_step]).subtotals;
+  return layout;
+}
 
 class OutputStage final : public RowStage {
  public:
@@ -121,7 +82,8 @@ class Merge::State {
     const RequestPlan& plan = *request.plan;
     for (const Partial& partial : partials) hits += partial.total;
     hits = std::min(hits, plan.query.nearest.value_or(hits));
-    pipeline.add(std::make_unique<PartialsStage>(plan, std::move(partials), options.memory));
+    pipeline.add(make_partials_stage(std::move(partials), record_layout_of(plan), plan.window,
+                                     options.memory));
     for (const PipelineStep& step : plan.steps) pipeline.add(step, options.secret);
     pipeline.add(std::make_unique<OutputStage>(request, options.protocol, rows));
   }

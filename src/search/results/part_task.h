@@ -26,5 +26,10 @@ class PartTask {
 
 // Counts the query's hits, and copies the rows that the merge may need.
 [[nodiscard]] std::unique_ptr<PartTask> make_hit_task(const Request& request, JobOptions options);
+// Folds the rows of all hits. REQUIRES: the plan has a folded step.
+[[nodiscard]] std::unique_ptr<PartTask> make_fold_task(const Request& request,
+                                                       const JobOptions& options);
+// Copies the rows of JobOptions::page that this part has.
+[[nodiscard]] std::unique_ptr<PartTask> make_page_task(const Request& request, JobOptions options);
 
 }  // namespace quoris::search

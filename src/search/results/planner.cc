@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/text.h"
+#include "search/aggregate/subtotal.h"
 #include "search/results/errors.h"
 
 namespace quoris::search {
@@ -81,6 +82,23 @@ void push_down_arrange(RequestPlan& plan) {
   if (arrange_in_jobs(rank, is_descending, arrange->window, plan)) plan.steps.erase(step);
 }
 
+// Lets the jobs fold their rows for a GROUPBY on all hits that only APPLY and FILTER precede.
+void push_down_group(RequestPlan& plan) {
+  if (plan.rank || plan.window.first != 0 || plan.window.end != RowWindow().end ||
+      std::ranges::any_of(plan.inputs, &CellSource::is_from_matcher, &RowInput::source)) {
+    return;
+  }
+  for (size_t i = 0; i < plan.steps.size(); ++i) {
+    if (std::holds_alternative<ExpressionStep>(plan.steps[i])) continue;
+    auto* const group = std::get_if<GroupStep>(&plan.steps[i]);
+    if (group != nullptr && std::ranges::all_of(group->reducers, has_subtotal)) {
+      group->subtotals = plan.width++;
+      plan.folded_step = i;
+    }
+    return;
+  }
+}
+
 // It keeps the first error. The plan is of no use after one.
 class RequestPlanner {
  public:
@@ -142,6 +160,7 @@ class RequestPlanner {
     }
     if (error_) return *error_;
     push_down_arrange(plan_);
+    push_down_group(plan_);
     return ok();
   }
 

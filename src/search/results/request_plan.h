@@ -41,6 +41,14 @@ struct CellSource {
   size_t position = 0;  // in Query::distances or Schema::fields
   std::string identifier{};
   std::optional<FieldPath> path{};
+
+  [[nodiscard]] bool is_from_matcher() const {
+    return kind == Kind::score || kind == Kind::distance;
+  }
+
+  [[nodiscard]] bool is_from_entry() const {
+    return kind >= Kind::hash_text && kind != Kind::nothing;
+  }
 };
 
 struct RowInput {
@@ -65,8 +73,9 @@ struct RequestPlan {
 
   std::vector<RowInput> inputs{};
   std::vector<PipelineStep> steps{};
-  size_t width = 0;               // of the widest row
-  size_t rows_max = kResultsMax;  // of a reply without a cursor
+  std::optional<size_t> folded_step{};  // the GROUPBY for which jobs may fold rows (row_folder.h)
+  size_t width = 0;                     // of the widest row
+  size_t rows_max = kResultsMax;        // of a reply without a cursor
 
   // FT.SEARCH has the key in column 0, and WITHSCORES the score in column 1.
   bool shows_score = false;

@@ -16,10 +16,8 @@ AtomicQuery::AtomicQuery(Engine& engine, const NodeQuery& query, Request request
       added_memory_(&engine.query_memory()) {}
 
 Status AtomicQuery::charge(size_t steps) {
-  breath_.work(steps / (kStepsPerMs / Breath::kUnits));
-  steps_ += steps;
-  if (steps_ <= kAtomicStepsMax) return Done{};
-  return Error{Errc::limit_exceeded, std::string(engine_errors::kTooLongToBeAtomic)};
+  breathe_after(steps);
+  return loop_.charge(steps);
 }
 
 Status AtomicQuery::add(const store::Entry& entry) {
@@ -38,6 +36,7 @@ Status AtomicQuery::add(const store::Entry& entry) {
 
 Result<JobOptions> AtomicQuery::job_options() {
   JobOptions options{.only_statistics = query_.wanted == NodeQuery::Wanted::statistics,
+                     .may_fold = may_fold_,
                      .memory = &engine_.query_memory(),
                      .breather = this};
   if (!query_.statistics) return options;
@@ -55,17 +54,13 @@ Result<bool> AtomicQuery::run_on_engine(const Scope& scope, std::vector<std::str
   Result<JobOptions> options = job_options();
   if (!options) return options.error();
   Part part(engine_, request_, scope, std::move(*options));
-  while (true) {
-    Work slice(kStepsPerMs);
-    const Result<PartState> state = part.run(query_.now_ms, slice);
-    if (!state) return state.error();
-    if (*state == PartState::gone) return false;
-    const Status charged = charge(slice.spent() + 1);
-    if (*state == PartState::done) break;
-    if (charged) continue;
-    if (*state != PartState::building) return charged.error();
-    return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
-  }
+  const Result<PartState> state = loop_.run([&](Work& work) {
+    Result<PartState> reached = part.run(query_.now_ms, work);
+    breathe_after(work.spent() + 1);
+    return reached;
+  });
+  if (!state) return state.error();
+  if (*state == PartState::gone) return false;
   if (const Status appended = append(part.take(), items); !appended) return appended.error();
   return true;
 }
@@ -80,13 +75,13 @@ Status AtomicQuery::run_on_added(const EntryLookup& lookup, std::vector<std::str
   Result<JobOptions> options = job_options();
   if (!options) return options.error();
   Job job(request_, std::move(*options));
-  for (bool is_done = false; !is_done;) {
-    Work slice(kStepsPerMs);
-    const Result<bool> result = job.run(*added_, scope, lookup, slice);
-    if (!result) return result.error();
-    if (Status charged = charge(slice.spent()); !charged) return charged;
-    is_done = *result;
-  }
+  const Result<PartState> state = loop_.run([&](Work& work) -> Result<PartState> {
+    const Result<bool> is_done = job.run(*added_, scope, lookup, work);
+    breathe_after(work.spent());
+    if (!is_done) return is_done.error();
+    return *is_done ? PartState::done : PartState::running;
+  });
+  if (!state) return state.error();
   return append(job.take(), items);
 }
 

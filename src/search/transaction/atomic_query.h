@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/fields.h"
+#include "search/engine/atomic_loop.h"
 #include "search/index/index.h"
 #include "search/results/job.h"
 
@@ -42,6 +43,9 @@ class AtomicQuery final : private Breather {
   // The references outlive this object. The request needs no plan if keys are wanted.
   AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath);
 
+  // See JobOptions::may_fold.
+  void forbid_folding() { may_fold_ = false; }
+
   // Adds a key, if the schema covers it, to a temporary index.
   [[nodiscard]] Status add(const store::Entry& entry);
 
@@ -51,6 +55,8 @@ class AtomicQuery final : private Breather {
 
  private:
   void breathe() override { breath_.breathe(); }
+
+  void breathe_after(size_t steps) { breath_.work(steps / (kStepsPerMs / Breath::kUnits)); }
 
   [[nodiscard]] Status charge(size_t steps);
   [[nodiscard]] Result<JobOptions> job_options();
@@ -63,7 +69,8 @@ class AtomicQuery final : private Breather {
   Breath& breath_;
   MemoryCharge added_memory_;
   std::unique_ptr<Index> added_;
-  size_t steps_ = 0;
+  AtomicLoop loop_;
+  bool may_fold_ = true;
 };
 
 }  // namespace quoris::search

@@ -136,7 +136,8 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
 std::string TransactionRunner::answer_query(std::span<const PartitionIndex> partitions,
                                             std::string_view query) {
   return search::answer_node_query(storage_.indexing().engine(), storage_.store(), partitions,
-                                   query);
+                                   query,
+                                   runtime_.replication()->supports(topology::Feature::query_jobs));
 }
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {

@@ -117,7 +117,8 @@ Words draw_index_query(SimRng& rng, const std::string& index, uint64_t round) {
   };
   switch (rng.below(5)) {
     case 0:
-      return {"FT.AGGREGATE", index, by_tag, "LOAD", "2", "@__key", "@n"};
+      return {"FT.AGGREGATE", index, by_tag, round % 2 == 0 ? "LOAD" : "GROUPBY", "2",
+              "@__key",       "@n"};
     case 1:
       return search(round_tag(round) + " runs", {});
     case 2:
