@@ -55,6 +55,8 @@ struct Notification {
     // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.
     turn_report = 64,
     turn_offer = 65,
+    // See src/server/routing/search/protocol.h. Needs Feature::query_jobs.
+    search_job = 80,
     // Asks for bytes of the node's disk backlog.
     backlog_read = 51,
     // `text` is the DiskLevel of `subject`; without a subject, a query. Needs Feature::disk_levels.

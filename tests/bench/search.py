@@ -6,6 +6,8 @@
   replaced   recall after every vector was replaced
   restart    a restart beside the first build of a graph
   replicas   queries on three nodes beside one, by the busiest node's CPU time
+  trips      round trips between nodes for a long query
+  groups     memory and CPU time of a GROUPBY
   latency    another client's GET during builds and long queries
   loads      the same at a primary, while embeddings are loaded by each path
   unchanged  writes that change no indexed value of a long document
@@ -25,6 +27,7 @@ import search_vectors
 from background import repeating
 from costs import build_previous_release
 from load import cpu_ns, heading, key_name, pipelined, row
+from search_groups import groups, trips
 from search_load import (PATIENCE_S, Products, Texts, create, query_cost, ratio_row, send,
                          send_encoded, serving, used_memory, wait_built)
 from search_upkeep import EMBEDDING_SCHEMA, embeddings, in_transactions, tenants, unchanged
@@ -35,7 +38,7 @@ from support.resp import encode
 REDISEARCH = os.path.join(ROOT, "build/peers/root/usr/lib/redis/modules/redisearch.so")
 VECTOR_PARTS = {"vectors", "replaced", "restart"}
 PARTS = {"filters", "text", "replicas", "latency", "loads", "unchanged", "tenants",
-         "unindexed"} | VECTOR_PARTS
+         "trips", "groups", "unindexed"} | VECTOR_PARTS
 INDEX_BYTES = "bytes of index per document"
 
 
@@ -223,7 +226,7 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART", help="default: all")
     parser.add_argument("--documents", type=int, nargs="+", default=[100_000, 1_000_000],
-                        help="the sizes of filters and text; other parts take the first")
+                        help="the sizes of filters, text and groups; other parts take the first")
     parser.add_argument("--vectors", type=int, default=60_000)
     parser.add_argument("--embeddings", type=int, default=12_000, help="for loads")
     parser.add_argument("--queries", type=int, default=300, help="of each kind")
@@ -239,7 +242,7 @@ def main():
             beside_redisearch(corpus(), options)
     if parts & VECTOR_PARTS:
         search_vectors.measure(parts, options)
-    for part in (replicas, latency, loads, unchanged, tenants, unindexed):
+    for part in (replicas, trips, groups, latency, loads, unchanged, tenants, unindexed):
         if part.__name__ in parts:
             part(options)
 

@@ -195,7 +195,7 @@ void Node::run_turn() {
   if (runtime_.gate().has(GateReason::stale)) [[unlikely]]
     replicaof_->update_gate();
   if (exec_.search().paused() > 0 && may_run) [[unlikely]]
-    exec_.search().resume();
+    exec_.search().loop().run(storage_.indexing());
   if (may_run) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();

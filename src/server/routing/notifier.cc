@@ -5,6 +5,7 @@
 #include "cluster/member/member.h"
 #include "server/exec/exec.h"
 #include "server/routing/fsync_reports.h"
+#include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
@@ -27,6 +28,12 @@ void on_disk_notification(Storage& storage, ClusterObserver& observer,
   const bool is_query = notification.subject.empty();
   if (is_query) return observer.on_cluster_wide(notification);
   storage.durability().space().receive(notification);
+}
+
+void answer_kill_reruns(Runtime& runtime, SharedData& shared, const Notification& question) {
+  shared.node_queries().answer(question,
+                               encode_fields(runtime.cluster()->number()) +
+                                   encode_fields(shared.replication().requests().kill_reruns()));
 }
 
 void on_pubsub_notification(PubSub& pubsub, const Notification& notification) {
@@ -64,6 +71,9 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::turn_offer:
         shared_.router().waits().receive(notification);
         break;
+      case Notification::Kind::search_job:
+        shared_.search_service().receive(notification);
+        break;
       case Notification::Kind::question:
       case Notification::Kind::question_in_database:
         observer.on_explain(notification);
@@ -93,9 +103,7 @@ void Notifier::receive(ClusterObserver& observer) {
         answer_fsync(runtime_, storage_, shared_, notification);
         break;
       case Notification::Kind::kill_reruns:
-        shared_.node_queries().answer(notification,
-                                      encode_fields(runtime_.cluster()->number()) +
-                                          encode_fields(replication_.requests().kill_reruns()));
+        answer_kill_reruns(runtime_, shared_, notification);
         break;
       case Notification::Kind::subscriptions:
       case Notification::Kind::subscriptions_sync:

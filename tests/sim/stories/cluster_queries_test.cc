@@ -102,15 +102,16 @@ TEST_CASE("cluster queries: steady transactions wait for a long query, within a 
              .tiny_limit = "search: tiny slices"});
   f.writer.expect(R"(EVAL "for i = 1, 400 do redis.call('HSET', 'x{x}' .. i, 't', 'old') end" 1 x)",
                   "nil");
-  // Each slice takes a round trip.
   World& world = f.cluster.world();
   for (uint8_t to = kReplica1; to < kRoles; ++to) {
     world.network().set_quality(world.machine(kCoordinator).host(), world.machine(to).host(),
                                 {.latency_us = 40 * kUsPerMs});
   }
   f.writer.expect(kRenewBoth, "nil");
-  f.spare.send("FT.AGGREGATE i @t:{old} GROUPBY 1 @t REDUCE COUNT 0 AS n TIMEOUT 20000");
-  while (!f.spare.has_reply()) f.writer.expect(kRenewBoth, "nil");
+  f.cluster.with_fault_point("search: a job is slow", [&] {
+    f.spare.send("FT.AGGREGATE i @t:{old} GROUPBY 1 @t REDUCE COUNT 0 AS n TIMEOUT 20000");
+    while (!f.spare.has_reply()) f.writer.expect(kRenewBoth, "nil");
+  });
   if (is_patient) {
     CHECK(f.spare.replies() == "1 t old n 400");
   } else {

@@ -178,28 +178,27 @@ void SearchCalls::pause(Session& session, Paused paused) {
   session.blocked().is_for_work = true;
   session.blocked().release = [this, id = session.id()] { paused_.erase(id); };
   paused_.emplace(session.id(), std::move(paused));
+  loop_.add() = [this, id = session.id()] { resume(id); };
 }
 
-void SearchCalls::resume() {
+void SearchCalls::resume(SessionId id) {
+  const auto found = paused_.find(id);
+  if (found == paused_.end()) return;
   Clients& clients = connections_.clients();
-  for (size_t left = paused_.size(); left > 0 && !paused_.empty(); --left) {
-    auto next = paused_.upper_bound(last_resumed_);
-    if (next == paused_.end()) next = paused_.begin();
-    last_resumed_ = next->first;
-    Session& session = *clients.find(next->first);
-    const Paused& query = next->second;
-    std::vector<std::string_view> words;
-    query.request.arguments(words);
-    // The client is gone, or its user was deleted.
-    if (session.drops_output() || session.blocked().is_last) {
-      clients.unblock(session, UnblockReason::client_unblock);
-    } else if (exec_.dispatcher().run_again(session, {.command = *query.request.command,
-                                                      .arguments = words,
-                                                      .sent = words,
-                                                      .spent_ns = query.spent_ns})) {
-      clients.unblock(session, UnblockReason::ready);
-    }
-    if (storage_.indexing().is_turn_spent()) return;
+  Session& session = *clients.find(id);
+  const Paused& query = found->second;
+  std::vector<std::string_view> words;
+  query.request.arguments(words);
+  // The client is gone, or its user was deleted.
+  if (session.drops_output() || session.blocked().is_last) {
+    clients.unblock(session, UnblockReason::client_unblock);
+  } else if (exec_.dispatcher().run_again(session, {.command = *query.request.command,
+                                                    .arguments = words,
+                                                    .sent = words,
+                                                    .spent_ns = query.spent_ns})) {
+    clients.unblock(session, UnblockReason::ready);
+  } else {
+    loop_.add() = [this, id] { resume(id); };
   }
 }
 

@@ -2,7 +2,7 @@
 // It also admits large writes to hashes and JSON documents.
 //
 // A paused query blocks its session, so a pipeline keeps its order, and a client has at most one.
-// In a cluster a plan runs the slices instead (routing/search/).
+// In a cluster a query is a plan instead (routing/search/).
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include "search/host.h"
 #include "server/connection/transaction.h"
 #include "server/exec/search/index_waits.h"
+#include "server/exec/search/query_loop.h"
 
 namespace quoris::server {
 
@@ -51,10 +52,9 @@ class SearchCalls {
   [[nodiscard]] bool is_large_document(const command::Command& command,
                                        std::span<const std::string_view> arguments) const;
 
-  // Gives the paused queries a slice each, in rotation, until the turn's budget is spent.
-  void resume();
+  [[nodiscard]] QueryLoop& loop() { return loop_; }
 
-  [[nodiscard]] size_t paused() const { return paused_.size(); }
+  [[nodiscard]] size_t paused() const { return loop_.size(); }
 
   [[nodiscard]] IndexWaits& waits() { return waits_; }
 
@@ -72,6 +72,7 @@ class SearchCalls {
   [[nodiscard]] bool admit(Caller& caller, const command::Command& command,
                            command::DataContext& context);
   void pause(Session& session, Paused paused);
+  void resume(SessionId id);
 
   Runtime& runtime_;
   Storage& storage_;
@@ -79,7 +80,7 @@ class SearchCalls {
   Exec& exec_;
   IndexWaits waits_{runtime_, storage_};
   std::map<SessionId, Paused> paused_;
-  SessionId last_resumed_{};
+  QueryLoop loop_;
 };
 
 }  // namespace quoris::server

@@ -6,7 +6,7 @@
 #include "base/planted.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/slot.h"
-#include "search/engine/errors.h"
+#include "search/engine/atomic_loop.h"
 #include "search/engine/expiry.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
@@ -20,13 +20,14 @@ PartJob::PartJob(const SearchNode& node, Partitions partitions, Options options)
     : node_(node),
       options_(options),
       partitions_(partitions.begin(), partitions.end()),
+      partition_count_(node.runtime.partitions()),
       epochs_(sum_epochs()) {
-  const uint32_t count = node_.runtime.partitions();
-  if (partitions.size() == count) return;
+  if (partitions.size() == partition_count_) return;
   scope_.slots.resize(topology::kSlots);
   for (const PartitionIndex partition : partitions) {
-    const auto first = scope_.slots.begin() + raw(topology::first_slot(partition, count));
-    std::fill(first, first + topology::kSlots / count, true);
+    const auto first =
+        scope_.slots.begin() + raw(topology::first_slot(partition, partition_count_));
+    std::fill(first, first + topology::kSlots / partition_count_, true);
   }
 }
 
@@ -38,14 +39,13 @@ uint64_t PartJob::sum_epochs() const {
 }
 
 bool PartJob::is_valid_for(Partitions partitions) const {
-  return std::ranges::equal(partitions, partitions_) && sum_epochs() == epochs_;
+  return std::ranges::equal(partitions, partitions_) &&
+         node_.runtime.partitions() == partition_count_ && sum_epochs() == epochs_;
 }
 
-void PartJob::add(const search::Request& request, std::optional<search::Statistics> statistics) {
+void PartJob::add(const search::Request& request, search::JobOptions options) {
   if (!options_.is_local_read) remove_expired(*request.schema);
-  search::JobOptions options{.statistics = std::move(statistics),
-                             .only_statistics = options_.wants_statistics,
-                             .is_only_part = scope_.slots.empty()};
+  options.is_only_part = scope_.slots.empty();
   search::Engine& engine = node_.storage.indexing().engine();
   queries_.push_back({request, search::Part(engine, request, scope_, std::move(options))});
 }
@@ -66,17 +66,22 @@ void PartJob::remove_expired(const search::Schema& schema) {
 SearchPartState PartJob::run() {
   if (!options_.is_local_read) scope_.now_ms = node_.runtime.data_time_ms();
   if (queries_.size() != 1) return run_all();
+  if (options_.is_local_read && is_better_at_primary()) return SearchPartState::declined;
   Indexing& indexing = node_.storage.indexing();
   search::Work work = indexing.begin_slice();
-  const SearchPartState state = run_slice(queries_.front(), work);
+  Query& query = queries_.front();
+  const SearchPartState state = note_state(query, query.part.run(scope_.now_ms, work));
   indexing.end_slice(work);
-  if (!options_.is_local_read) return state;
-  const bool is_built = search::is_built(indexing.engine(), *queries_.front().request.schema);
-  return !is_built || depends_on_expiry() ? SearchPartState::declined : state;
+  return options_.is_local_read && depends_on_expiry() ? SearchPartState::declined : state;
 }
 
-SearchPartState PartJob::run_slice(Query& query, search::Work& work) {
-  const Result<search::PartState> state = query.part.run(scope_.now_ms, work);
+bool PartJob::is_better_at_primary() const {
+  Indexing& indexing = node_.storage.indexing();
+  return !search::is_built(indexing.engine(), *queries_.front().request.schema) ||
+         (indexing.is_starting() && !node_.storage.owns(DbIndex{0}));
+}
+
+SearchPartState PartJob::note_state(Query& query, const Result<search::PartState>& state) {
   if (!state) {
     results_.emplace_back(state.error());
     return SearchPartState::done;
@@ -90,22 +95,18 @@ SearchPartState PartJob::run_slice(Query& query, search::Work& work) {
 
 SearchPartState PartJob::run_all() {
   for (Query& query : queries_) {
-    SearchPartState state = SearchPartState::running;
-    for (size_t steps = 0; state != SearchPartState::done && steps < search::kAtomicStepsMax;) {
-      search::Work work(search::kStepsPerMs);
-      state = run_slice(query, work);
+    bool pauses = false;
+    const Result<search::PartState> state = search::AtomicLoop().run([&](search::Work& work) {
+      Result<search::PartState> reached = query.part.run(scope_.now_ms, work);
       node_.storage.indexing().end_slice(work);
-      if (state == SearchPartState::declined) return state;
-      // Other clients can't run between two queries, so only the first may pause for a build.
-      if (state == SearchPartState::building && results_.empty()) return state;
-      steps += work.spent() + 1;
       node_.runtime.breather().breathe();
-    }
-    if (state == SearchPartState::done) continue;
-    const std::string_view error = state == SearchPartState::building
-                                       ? search::engine_errors::kBuilding
-                                       : search::engine_errors::kTooLongToBeAtomic;
-    results_.emplace_back(Error{Errc::limit_exceeded, std::string(error)});
+      // Other clients can't run between two queries, so only the first may pause for a build.
+      pauses = results_.empty() && reached && *reached == search::PartState::building;
+      if (pauses) reached = search::PartState::done;
+      return reached;
+    });
+    if (pauses) return SearchPartState::building;
+    if (note_state(query, state) == SearchPartState::declined) return SearchPartState::declined;
   }
   return SearchPartState::done;
 }

@@ -19,7 +19,6 @@ class PartJob {
   using Partitions = std::span<const PartitionIndex>;
 
   struct Options {
-    bool wants_statistics = false;
     // The job changes no key. It declines if it would have to decide on expiry, or await a build.
     bool is_local_read = false;
   };
@@ -31,7 +30,7 @@ class PartJob {
 
   PartJob(const SearchNode& node, Partitions partitions, Options options);
 
-  void add(const search::Request& request, std::optional<search::Statistics> statistics);
+  void add(const search::Request& request, search::JobOptions options);
 
   // Returns true if the job covers exactly these partitions, and none has entered a new epoch.
   [[nodiscard]] bool is_valid_for(Partitions partitions) const;
@@ -49,13 +48,15 @@ class PartJob {
  private:
   [[nodiscard]] uint64_t sum_epochs() const;
   void remove_expired(const search::Schema& schema);
-  [[nodiscard]] SearchPartState run_slice(Query& query, search::Work& work);
+  [[nodiscard]] bool is_better_at_primary() const;
+  [[nodiscard]] SearchPartState note_state(Query& query, const Result<search::PartState>& state);
   [[nodiscard]] SearchPartState run_all();
   [[nodiscard]] bool depends_on_expiry() const;
 
   SearchNode node_;
   Options options_;
   std::vector<PartitionIndex> partitions_;
+  uint32_t partition_count_;
   uint64_t epochs_;  // their sum, which grows with each new epoch
   search::Scope scope_;
   std::vector<Query> queries_;

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "search/schema/catalog.h"
+#include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
+#include "server/exec/search/search_calls.h"
 #include "server/routing/search/catalog_cache.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
@@ -35,22 +38,36 @@ SearchPartAnswer PartServer::serve(NodeNumber origin, Partitions partitions,
   }
   const uint64_t began_ns = node_.runtime.env().clock.monotonic_ns();
   SearchPartAnswer result = answer({origin, request.boot, request.token}, partitions, request);
-  result.spent_ns = node_.runtime.env().clock.monotonic_ns() - began_ns;
+  result.spent_ns += node_.runtime.env().clock.monotonic_ns() - began_ns;
   result.newest_committed = requests.newest_committed();
   return result;
 }
 
-SearchPartAnswer PartServer::answer(const JobName& name, Partitions partitions,
+SearchPartAnswer PartServer::answer(const SearchJobName& name, Partitions partitions,
                                     const SearchPartRequest& request) {
-  auto parked = parked_.extract(name);
+  auto known = jobs_.extract(name);
   if (request.partition_count != node_.runtime.partitions()) {
     return {.state = SearchPartState::declined};
   }
   if (const auto error = gate_error(partitions); !error.empty()) return failed_part(error);
-  if (parked && parked.mapped().job.is_valid_for(partitions)) {
-    return run(name, std::move(parked.mapped().job), request);
+  const bool is_new = !known || !known.mapped().part.is_valid_for(partitions);
+  if (!is_new) {
+    jobs_.insert(std::move(known));
+  } else if (auto refusal = begin(name, partitions, request)) {
+    return *std::move(refusal);
   }
-  return begin(name, partitions, request);
+  Job& job = jobs_.at(name);
+  job.ends_at_conflict = request.sequencer_pause_us != 0;
+  if (!job.has_ended()) run_slice(job);
+  if (job.answer.state == SearchPartState::done) encode_results(job);
+  if (!request.job) job.answer.pauses.reset();
+  if (!job.has_ended() && jobs_.size() > kParkedJobsMax)
+    job.answer.state = SearchPartState::crowded;
+  if (job.has_ended()) return std::move(jobs_.extract(name).mapped().answer);
+  job.asked_ns = node_.runtime.env().clock.monotonic_ns();
+  if (is_new && request.job && !QUORIS_PLANTED("search: each slice needs a request"))
+    schedule(name);
+  return std::exchange(job.answer, {.state = job.answer.state});
 }
 
 std::string_view PartServer::gate_error(Partitions partitions) const {
@@ -68,21 +85,22 @@ std::string_view PartServer::gate_error(Partitions partitions) const {
   return {};
 }
 
-SearchPartAnswer PartServer::begin(const JobName& name, Partitions partitions,
-                                   const SearchPartRequest& request) {
+std::optional<SearchPartAnswer> PartServer::begin(const SearchJobName& name, Partitions partitions,
+                                                  const SearchPartRequest& request) {
   const auto catalog = node_.storage.indexing().engine().catalog();
   if (catalog->version() != request.catalog) {
     if (partitions.front() == PartitionIndex{0}) {
-      return {.state = SearchPartState::other_catalog,
-              .detail = catalog->encode(),
-              .catalog = catalog->version()};
+      return SearchPartAnswer{.state = SearchPartState::other_catalog,
+                              .detail = catalog->encode(),
+                              .catalog = catalog->version()};
     }
     catalogs_.refresh();
-    return {.state = SearchPartState::stale_catalog};
+    return SearchPartAnswer{.state = SearchPartState::stale_catalog};
   }
   // A batch that is prepared later was neither known nor acknowledged when the query began.
   bool is_prepared = request.queries.empty() && batches_.is_prepared(nullptr, partitions);
-  PartJob job(node_, partitions, {.wants_statistics = request.wants_statistics});
+  Job job{.part = PartJob(node_, partitions, {})};
+  const SearchJobOptions options = request.job.value_or(SearchJobOptions());
   for (const SearchPartQuery& query : request.queries) {
     auto schema = query.words.size() < 2 ? nullptr : catalog->find(query.words[1]);
     if (schema == nullptr) return failed_part(command::errors::kNotKnownThere);
@@ -95,53 +113,84 @@ SearchPartAnswer PartServer::begin(const JobName& name, Partitions partitions,
       if (!decoded) return failed_part(command::errors::kNotKnownThere);
       statistics = *std::move(decoded);
     }
-    job.add(*parsed, std::move(statistics));
+    job.part.add(*parsed, {.statistics = std::move(statistics),
+                           .only_statistics = request.wants_statistics,
+                           .may_fold = request.job.has_value(),
+                           .only_references = options.only_references,
+                           .page = std::string(options.page)});
   }
-  if (is_prepared && !QUORIS_PLANTED("search: a part ignores prepared batches")) {
-    return {.state = SearchPartState::prepared};
+  // The documents of a page are checked by their versions instead.
+  if (options.page.empty()) {
+    if (is_prepared && !QUORIS_PLANTED("search: a part ignores prepared batches")) {
+      return SearchPartAnswer{.state = SearchPartState::prepared};
+    }
+    if (request.partition_count > 1 && !request.wants_statistics)
+      job.known_batch = request.known_batch;
   }
-  return run(name, std::move(job), request);
+  jobs_.emplace(name, std::move(job));
+  return std::nullopt;
 }
 
-SearchPartAnswer PartServer::run(const JobName& name, PartJob job,
-                                 const SearchPartRequest& request) {
-  const auto is_newer = [&](const PartJob::Query& query) {
-    return batches_.newest(query.request.schema, job.partitions()) > request.known_batch;
+void PartServer::schedule(const SearchJobName& name) {
+  constexpr uint64_t kSlowSliceUs = 20'000;
+  const auto add = [this, name] {
+    node_.exec.search().loop().add() = [this, name] { resume(name); };
   };
-  const bool has_conflict = request.partition_count > 1 && !request.wants_statistics &&
-                            std::ranges::any_of(job.queries(), is_newer) &&
+  if (!QUORIS_FAULT_POINT("search: a job is slow")) return add();
+  static_cast<void>(node_.runtime.env().timers.schedule(kSlowSliceUs, add));
+}
+
+void PartServer::resume(const SearchJobName& name) {
+  const auto found = jobs_.find(name);
+  if (found == jobs_.end() || found->second.has_ended()) return;
+  Job& job = found->second;
+  if (job.part.is_valid_for(job.part.partitions()) && gate_error(job.part.partitions()).empty()) {
+    const uint64_t began_ns = node_.runtime.env().clock.monotonic_ns();
+    run_slice(job);
+    job.answer.spent_ns += node_.runtime.env().clock.monotonic_ns() - began_ns;
+    if (!job.has_ended()) return schedule(name);
+  } else {
+    jobs_.erase(found);
+  }
+  member::Replication& replication = *node_.runtime.replication();
+  if (!replication.supports(topology::Feature::query_jobs)) return;
+  replication.notify(name.sender, {.kind = member::Notification::Kind::search_job,
+                                   .subject = kSearchJobEnded,
+                                   .text = encode_fields(name)});
+}
+
+void PartServer::run_slice(Job& job) {
+  const auto is_newer = [&](const PartJob::Query& query) {
+    return batches_.newest(query.request.schema, job.part.partitions()) > *job.known_batch;
+  };
+  const bool has_conflict = job.known_batch && std::ranges::any_of(job.part.queries(), is_newer) &&
                             !QUORIS_PLANTED("search: a part ignores newer batches");
-  if (has_conflict && request.sequencer_pause_us != 0)
-    return {.state = SearchPartState::newer_batch};
-  // Otherwise the job runs to its end, so that the sender learns of a long query or a build.
-  SearchPartAnswer result{.state = job.run()};
-  if (has_conflict && result.state == SearchPartState::done) {
-    return {.state = SearchPartState::newer_batch};
+  // A job usually runs to its end all the same, so that the sender learns of its length or a build.
+  SearchPartState& state = job.answer.state;
+  state = has_conflict && job.ends_at_conflict ? SearchPartState::done : job.part.run();
+  if (has_conflict && state == SearchPartState::done) state = SearchPartState::newer_batch;
+  if (state == SearchPartState::running) job.answer.pauses = job.answer.pauses.value_or(0) + 1;
+}
+
+void PartServer::encode_results(Job& job) {
+  const size_t parts = node_.runtime.partitions() / job.part.partitions().size();
+  search::MemoryAccount& memory = node_.storage.indexing().engine().query_memory();
+  for (Result<search::Partial>& partial : job.part.take()) {
+    const Status fits = partial ? search::require_memory_to_send(*partial, parts, memory) : ok();
+    if (!fits) partial = fits.error();
+    job.answer.results.push_back(
+        {.is_error = !partial,
+         .bytes = partial ? search::encode_partial(*partial) : partial.error().message});
   }
-  if (result.state == SearchPartState::running || result.state == SearchPartState::building) {
-    if (parked_.size() >= kParkedJobsMax) return {.state = SearchPartState::crowded};
-    parked_.emplace(name, Parked{std::move(job), node_.runtime.env().clock.monotonic_ns()});
-  } else if (result.state == SearchPartState::done) {
-    const size_t parts = request.partition_count / job.partitions().size();
-    search::MemoryAccount& memory = node_.storage.indexing().engine().query_memory();
-    for (Result<search::Partial>& partial : job.take()) {
-      const Status fits = partial ? search::require_memory_to_send(*partial, parts, memory) : ok();
-      if (!fits) partial = fits.error();
-      result.results.push_back(
-          {.is_error = !partial,
-           .bytes = partial ? search::encode_partial(*partial) : partial.error().message});
-    }
-  }
-  return result;
 }
 
 void PartServer::drop_idle_jobs() {
-  if (parked_.empty()) return;
+  if (jobs_.empty()) return;
   const uint64_t now_ns = node_.runtime.env().clock.monotonic_ns();
   if (now_ns < next_sweep_ns_) return;
   next_sweep_ns_ = now_ns + kParkedJobIdleNs / 4;
-  std::erase_if(parked_,
-                [&](const auto& one) { return one.second.used_ns + kParkedJobIdleNs < now_ns; });
+  std::erase_if(jobs_,
+                [&](const auto& one) { return one.second.asked_ns + kParkedJobIdleNs < now_ns; });
 }
 
 }  // namespace quoris::server

@@ -30,6 +30,10 @@ namespace {
 
 // A query asks again after this time if it waits for one message, such as a commit.
 constexpr uint64_t kSearchPollUs = 1'000;
+// It asks for a running job this often, in case the primary or its notification is lost.
+constexpr uint64_t kSearchJobPollUs = 200'000;
+// A deep page is read in one round after its documents have changed this often between the two.
+constexpr uint32_t kPageConflictsMax = 3;
 // A query goes to the sequencer after this many conflicts. Starting over counts more than waiting.
 constexpr uint32_t kSearchConflictsMax = 24;
 constexpr uint32_t kConflictsPerRestart = 8;
@@ -55,11 +59,11 @@ bool is_unanswered_part(const Response& response) {
 
 }  // namespace
 
-SearchRun::SearchRun(const SearchNode& node, CatalogCache& catalogs, uint64_t& last_token,
+SearchRun::SearchRun(const SearchNode& node, CatalogCache& catalogs, JobWaits& waits,
                      Session& session, std::vector<QueuedCommand> commands, Options options)
     : node_(node),
       catalogs_(catalogs),
-      last_token_(last_token),
+      waits_(waits),
       session_(session),
       commands_(std::move(commands)),
       options_(options) {}
@@ -68,6 +72,19 @@ uint64_t SearchRun::now_ns() const { return node_.runtime.env().clock.monotonic_
 
 bool SearchRun::is_overdue() const {
   return (now_ns() - began_ns_) / kNsPerMs > static_cast<uint64_t>(timeout_ms_);
+}
+
+Step SearchRun::await_slice() { return step::Suspend{&node_.exec.search().loop().add()}; }
+
+template <class Task>
+Result<bool> SearchRun::run_slice(Task& task) {
+  Indexing& indexing = node_.storage.indexing();
+  const uint64_t before_ns = now_ns();
+  search::Work work = indexing.begin_slice();
+  Result<bool> is_done = task.run(work);
+  indexing.end_slice(work);
+  spent_ns_ += now_ns() - before_ns;
+  return is_done;
 }
 
 Step SearchRun::start(const PlanContext& context) {
@@ -82,7 +99,7 @@ Step SearchRun::start(const PlanContext& context) {
     const PartitionIndex partition{0};
     local_job_ = std::make_unique<PartJob>(node_, std::span(&partition, 1),
                                            PartJob::Options{.is_local_read = true});
-    if (queries_.front().error.empty()) local_job_->add(queries_.front().request, std::nullopt);
+    if (queries_.front().error.empty()) local_job_->add(queries_.front().request, {});
     return run_local(context);
   }
   if (context.partition_count() == 1 ||
@@ -110,7 +127,10 @@ Step SearchRun::next(const PlanContext& context, Responses responses) {
                                                    : ask_primaries(context);
     case Stage::statistics:
     case Stage::parts:
+    case Stage::page:
       return responses.empty() ? send(context) : collect(context, responses);
+    case Stage::selecting:
+      return select_page(context);
     case Stage::sequencer:
       return reply_of_sequencer(responses.front());
     case Stage::merging:
@@ -160,7 +180,7 @@ Step SearchRun::run_local(const PlanContext& context) {
   spent_ns_ += now_ns() - before_ns;
   if (state == SearchPartState::running) {
     if (is_overdue()) return fail(context, {}, search_error_reply(search::engine_errors::kTimeout));
-    return step::NextTurn{};
+    return await_slice();
   }
   if (state != SearchPartState::done) return ask_primaries(context);
   for (Result<search::Partial>& partial : local_job_->take()) {
@@ -194,6 +214,8 @@ void SearchRun::start_over() {
   parse();
   const auto is_ranked = [](const Query& query) { return query.request.needs_statistics; };
   part_.partition_count = node_.runtime.partitions();
+  part_.job.reset();
+  if (node_.shared.replication().supports(topology::Feature::query_jobs)) part_.job.emplace();
   const bool sums = part_.partition_count > 1 && std::ranges::any_of(queries_, is_ranked);
   begin_stage(sums ? Stage::statistics : Stage::parts);
 }
@@ -202,7 +224,8 @@ void SearchRun::begin_stage(Stage stage) {
   stage_ = stage;
   has_newer_batch_ = false;
   part_.boot = node_.runtime.cluster()->boot();
-  part_.token = ++last_token_;
+  cancel_jobs();
+  part_.token = waits_.open();
   part_.catalog = catalog_->version();
   part_.known_batch = node_.shared.replication().requests().newest_committed();
   part_.wants_statistics = stage == Stage::statistics;
@@ -222,6 +245,12 @@ void SearchRun::begin_stage(Stage stage) {
     part_.queries.push_back({.words = search::words_for_parts(query.request, query.words),
                              .statistics = query.statistics});
   }
+  if (stage == Stage::page) {
+    part_.job = SearchJobOptions{.page = page_->references()};
+  } else if (part_.job && stage == Stage::parts && queries_.size() == 1 && !asked_.empty()) {
+    part_.job->only_references = part_.partition_count > 1 && page_conflicts_ < kPageConflictsMax &&
+                                 search::is_deep_page(queries_.front().request);
+  }
   pending_.resize(asked_.empty() ? 1 : part_.partition_count);
   for (size_t i = 0; i < pending_.size(); ++i) pending_[i] = static_cast<PartitionIndex>(i);
 }
@@ -233,7 +262,11 @@ Step SearchRun::send(const PlanContext& context) {
     if (is_overdue()) return fail(context, {}, std::string(command::errors::kNoPrimary));
     return step::Pause{member::timing().retry_delay_us};
   }
-  if (part_.partition_count != node_.runtime.partitions()) start_over();
+  if (part_.partition_count != node_.runtime.partitions() ||
+      (part_.job && !node_.shared.replication().supports(topology::Feature::query_jobs))) {
+    start_over();
+  }
+  waits_.begin_round(part_.token);
   std::ranges::sort(pending_);
   const bool asks_sequencers_node = std::ranges::binary_search(pending_, PartitionIndex{0});
   std::map<NodeNumber, std::vector<PartitionIndex>> by_primary;
@@ -249,6 +282,9 @@ Step SearchRun::send(const PlanContext& context) {
   const auto add = [&](const std::vector<PartitionIndex>& partitions, const std::string& bytes) {
     Request request = Request::of(context.levels, partitions.front(), true, bytes);
     request.counted.reset();
+    // Only the round that finds the hits needs a map check.
+    if (stage_ != Stage::parts && request.command.read == Level::quorum)
+      request.command.read = Level::strong;
     if (part_.partition_count > 1) {
       request.command.batched = partitions;
       request.command.write = member::kKeylessRead;
@@ -257,7 +293,7 @@ Step SearchRun::send(const PlanContext& context) {
   };
   for (auto& [primary, partitions] : by_primary) {
     add(partitions, content);
-    sent_.push_back(std::move(partitions));
+    sent_.push_back({.primary = primary, .partitions = std::move(partitions)});
   }
   // This request only renews the pause, and its answer is ignored.
   if (part_.sequencer_pause_us != 0 && !asks_sequencers_node) {
@@ -280,15 +316,12 @@ Step SearchRun::collect(const PlanContext& context, Responses responses) {
   for (const Response& response : responses) received += response.reply.size();
   search::MemoryCharge memory(&node_.storage.indexing().engine().query_memory());
   if (!memory.ask(received + received / responses.size())) {
-    node_.storage.memory_incidents().report(MemoryAction::refused, session_,
-                                            commands_.front().command->full_name,
-                                            kSearchRefusalReason);
     return fail(context, responses, search_error_reply(search::pipeline_errors::kNoMemory));
   }
   Verdict verdict;
   for (size_t i = 0; i < sent_.size(); ++i) {
-    if (judge(context, responses[i], verdict)) continue;
-    pending_.insert(pending_.end(), sent_[i].begin(), sent_[i].end());
+    if (judge(context, sent_[i].primary, responses[i], verdict)) continue;
+    pending_.insert(pending_.end(), sent_[i].partitions.begin(), sent_[i].partitions.end());
   }
   if (verdict.error.empty() && (!pending_.empty() || has_newer_batch_) && is_overdue()) {
     verdict.error = search_error_reply(search::engine_errors::kTimeout);
@@ -299,15 +332,54 @@ Step SearchRun::collect(const PlanContext& context, Responses responses) {
   } else if ((has_newer_batch_ || verdict.is_prepared) &&
              (!verdict.is_working || pause_end_ns_ != 0)) {
     if (auto last = resolve_conflict(context, responses)) return *std::move(last);
-  } else if (pending_.empty() && stage_ == Stage::statistics) {
-    begin_stage(Stage::parts);
   } else if (pending_.empty()) {
-    node_.shared.router().driver().count(asked_at(context.levels, false), member::Outcome::done,
-                                         now_ns() - began_ns_);
-    return merge();
+    return end_stage(context);
   }
   if (verdict.pause_us > 0) return step::Pause{verdict.pause_us};
+  return await_jobs(context);
+}
+
+Step SearchRun::await_jobs(const PlanContext& context) {
+  const uint64_t at_ns = now_ns();
+  const uint64_t overdue_ns = began_ns_ + static_cast<uint64_t>(timeout_ms_ + 1) * kNsPerMs;
+  uint64_t wait_us = std::min(kSearchJobPollUs, (std::max(overdue_ns, at_ns) - at_ns) / kNsPerUs);
+  if (part_.sequencer_pause_us != 0) wait_us = std::min(wait_us, part_.sequencer_pause_us / 8);
+  if (auto* const resume = waits_.await(part_.token, wait_us)) return step::Suspend{resume};
   return send(context);
+}
+
+Step SearchRun::end_stage(const PlanContext& context) {
+  if (stage_ == Stage::statistics) {
+    begin_stage(Stage::parts);
+    return send(context);
+  }
+  Query& query = queries_.front();
+  if (query.error.empty() && stage_ == Stage::parts && part_.job && part_.job->only_references) {
+    page_ = std::make_unique<search::DeepPage>(query.request, std::exchange(query.partials, {}),
+                                               &node_.storage.indexing().engine().query_memory());
+    stage_ = Stage::selecting;
+    return select_page(context);
+  }
+  if (query.error.empty() && stage_ == Stage::page && !page_->complete(query.partials)) {
+    ++page_conflicts_;
+    return ask_primaries(context);
+  }
+  node_.shared.router().driver().count(asked_at(context.levels, false), member::Outcome::done,
+                                       now_ns() - began_ns_);
+  return merge();
+}
+
+Step SearchRun::select_page(const PlanContext& context) {
+  if (is_overdue()) return fail(context, {}, search_error_reply(search::engine_errors::kTimeout));
+  const Result<bool> is_selected = run_slice(*page_);
+  if (!is_selected) {
+    page_.reset();
+    page_conflicts_ = kPageConflictsMax;
+    return ask_primaries(context);
+  }
+  if (!*is_selected) return await_slice();
+  begin_stage(Stage::page);
+  return page_->references().empty() ? end_stage(context) : send(context);
 }
 
 std::optional<Step> SearchRun::resolve_conflict(const PlanContext& context, Responses responses) {
@@ -334,7 +406,8 @@ std::optional<Step> SearchRun::resolve_conflict(const PlanContext& context, Resp
   return std::nullopt;
 }
 
-bool SearchRun::judge(const PlanContext& context, const Response& response, Verdict& verdict) {
+bool SearchRun::judge(const PlanContext& context, NodeNumber primary, const Response& response,
+                      Verdict& verdict) {
   const auto pause = [&](uint64_t us) { verdict.pause_us = std::max(verdict.pause_us, us); };
   if (is_unanswered_part(response)) {
     // The coordinator has retried an ordinary request already, but never retries a batched read.
@@ -347,26 +420,26 @@ bool SearchRun::judge(const PlanContext& context, const Response& response, Verd
     pause(member::timing().retry_delay_us);
     return false;
   }
-  const auto answer = decode_fields<SearchPartAnswer>(response.reply);
+  const auto answer = decode_with_trailer(response.reply, &SearchPartAnswer::pauses);
   if (!answer ||
       (answer->state == SearchPartState::done && answer->results.size() != asked_.size())) {
     verdict.error = search_error_reply(command::errors::kNotKnownThere);
     return false;
   }
   spent_ns_ += answer->spent_ns;
+  slices_ += answer->pauses.value_or(answer->state == SearchPartState::running ? 1 : 0);
   node_.shared.replication().requests().note_committed(answer->newest_committed);
   switch (answer->state) {
     case SearchPartState::done:
       add_results(*answer);
       return true;
-    case SearchPartState::running:
-      ++slices_;
-      verdict.is_working = true;
-      break;
     case SearchPartState::building:
-      verdict.is_working = true;
       if (is_overdue()) verdict.error = search_error_reply(search::engine_errors::kBuilding);
-      pause(kSearchPollUs);
+      if (!part_.job) pause(kSearchPollUs);
+      [[fallthrough]];
+    case SearchPartState::running:
+      verdict.is_working = true;
+      if (part_.job) waits_.note_running(part_.token, primary);
       break;
     case SearchPartState::crowded:
       pause(member::timing().retry_delay_us);
@@ -445,28 +518,27 @@ Step SearchRun::merge() {
         answer_ = std::make_unique<search::Answer>(indexing.engine(), query.request,
                                                    std::move(query.partials), session_.protocol);
       }
-      const uint64_t before_ns = now_ns();
-      search::Work work = indexing.begin_slice();
-      const Result<bool> is_merged = answer_->run(work);
-      indexing.end_slice(work);
-      spent_ns_ += now_ns() - before_ns;
+      const Result<bool> is_merged = run_slice(*answer_);
       if (!is_merged) {
         query.error = is_merged.error().message;
       } else if (*is_merged) {
-        const auto now_ms = static_cast<int64_t>(before_ns / kNsPerMs);
+        const auto now_ms = static_cast<int64_t>(now_ns() / kNsPerMs);
         answer_->write(query.request.cursor ? cursor_caller_of(node_.storage, session_, now_ms)
                                             : search::CursorCaller(),
                        query.request.cursor ? node_.runtime.env().rng.next() : 0, writer);
       } else if (is_overdue()) {
         query.error = search::engine_errors::kTimeout;
       } else {
-        return step::NextTurn{};
+        return await_slice();
       }
       answer_.reset();
     }
     if (!query.error.empty()) writer.error(query.error);
     if (writer.errors() > 0) node_.runtime.count_error(writer.last_error_code());
-    if (writer.errors() > 0 && writer.last_error_code() == "OOM") {
+    // Replies::fill() reports kNoMemory if it is the whole reply.
+    if (writer.errors() > 0 && writer.last_error_code() == "OOM" &&
+        (options_.is_exec ||
+         (!query.error.empty() && query.error != search::pipeline_errors::kNoMemory))) {
       node_.storage.memory_incidents().report(MemoryAction::refused, session_,
                                               commands_[merged_].command->full_name,
                                               kSearchRefusalReason);

@@ -12,9 +12,11 @@
 #include <vector>
 
 #include "search/engine/answer.h"
+#include "search/results/deep_page.h"
 #include "server/connection/read_barriers.h"
 #include "server/connection/transaction.h"
 #include "server/routing/plan.h"
+#include "server/routing/search/job_waits.h"
 #include "server/routing/search/part_job.h"
 #include "server/routing/search/protocol.h"
 
@@ -33,15 +35,26 @@ class SearchRun {
     bool is_exec = false;
   };
 
-  // All runs of a node share `last_token`.
-  SearchRun(const SearchNode& node, CatalogCache& catalogs, uint64_t& last_token, Session& session,
+  SearchRun(const SearchNode& node, CatalogCache& catalogs, JobWaits& waits, Session& session,
             std::vector<QueuedCommand> commands, Options options);
 
   [[nodiscard]] Step start(const PlanContext& context);
   [[nodiscard]] Step next(const PlanContext& context, Responses responses);
 
+  void cancel_jobs() { waits_.close(part_.token); }
+
  private:
-  enum class Stage : uint8_t { local, held, ordering, statistics, parts, sequencer, merging };
+  enum class Stage : uint8_t {
+    local,
+    held,
+    ordering,
+    statistics,
+    parts,
+    selecting,
+    page,
+    sequencer,
+    merging
+  };
 
   struct Query {
     std::vector<std::string_view> words{};
@@ -49,6 +62,11 @@ class SearchRun {
     std::string error{};
     std::string statistics{};
     std::vector<search::Partial> partials{};
+  };
+
+  struct Sent {
+    NodeNumber primary{0};
+    std::vector<PartitionIndex> partitions{};
   };
 
   // What the responses of one round ask for.
@@ -62,6 +80,9 @@ class SearchRun {
 
   [[nodiscard]] uint64_t now_ns() const;
   [[nodiscard]] bool is_overdue() const;
+  [[nodiscard]] Step await_slice();
+  template <class Task>
+  [[nodiscard]] Result<bool> run_slice(Task& task);
   void parse();
 
   // --- the local replica
@@ -73,12 +94,16 @@ class SearchRun {
   void begin_stage(Stage stage);
   [[nodiscard]] Step send(const PlanContext& context);
   [[nodiscard]] Step collect(const PlanContext& context, Responses responses);
+  [[nodiscard]] Step await_jobs(const PlanContext& context);
+  [[nodiscard]] Step end_stage(const PlanContext& context);
+  [[nodiscard]] Step select_page(const PlanContext& context);
   // Returns a step if the query gives up asking the primaries.
   [[nodiscard]] std::optional<Step> resolve_conflict(const PlanContext& context,
                                                      Responses responses);
   [[nodiscard]] uint64_t sequencer_pause_us() const;
   // Returns true if the response completes its partitions.
-  [[nodiscard]] bool judge(const PlanContext& context, const Response& response, Verdict& verdict);
+  [[nodiscard]] bool judge(const PlanContext& context, NodeNumber primary, const Response& response,
+                           Verdict& verdict);
   void add_results(const SearchPartAnswer& answer);
   [[nodiscard]] Step ask_sequencer(const PlanContext& context);
   [[nodiscard]] Step reply_of_sequencer(const Response& response) const;
@@ -91,7 +116,7 @@ class SearchRun {
 
   SearchNode node_;
   CatalogCache& catalogs_;
-  uint64_t& last_token_;
+  JobWaits& waits_;
   Session& session_;
   const std::vector<QueuedCommand> commands_;
   const Options options_;
@@ -108,14 +133,17 @@ class SearchRun {
   const bool* is_committed_ = nullptr;
 
   SearchPartRequest part_;
-  std::vector<size_t> asked_;                      // the positions of its queries in `queries_`
-  std::vector<PartitionIndex> pending_;            // the partitions that the stage still needs
-  std::vector<std::vector<PartitionIndex>> sent_;  // for each open request
-  uint64_t answered_ns_ = 0;                       // when a round last had no refusal
-  uint32_t conflicts_ = 0;                         // with transactions
-  uint32_t slices_ = 0;                            // after which a part was still running
-  bool has_newer_batch_ = false;  // a part has met one, so the stage must be repeated
-  uint64_t pause_end_ns_ = 0;     // if not 0, each round until then pauses the sequencer
+  std::vector<size_t> asked_;            // the positions of its queries in `queries_`
+  std::vector<PartitionIndex> pending_;  // the partitions that the stage still needs
+  std::vector<Sent> sent_;               // for each open request
+  uint64_t answered_ns_ = 0;             // when a round last had no refusal
+  uint32_t conflicts_ = 0;               // with transactions
+  uint32_t slices_ = 0;                  // after which a part was still running
+  bool has_newer_batch_ = false;         // a part has met one, so the stage must be repeated
+  uint64_t pause_end_ns_ = 0;            // if not 0, each round until then pauses the sequencer
+
+  std::unique_ptr<search::DeepPage> page_;
+  uint32_t page_conflicts_ = 0;
 
   size_t merged_ = 0;
   std::unique_ptr<search::Answer> answer_;

@@ -30,12 +30,15 @@ class SearchPlan final : public Plan {
 
   [[nodiscard]] bool holds_connection() const override { return !has_replied_; }
 
-  void cancel() override { runs_.erase(run_); }
+  void cancel() override {
+    run_->cancel_jobs();
+    runs_.erase(run_);
+  }
 
  private:
   Step pass_on(Step any) {
     has_replied_ = std::holds_alternative<step::Reply>(any);
-    if (has_replied_) runs_.erase(run_);
+    if (has_replied_) cancel();
     return any;
   }
 
@@ -48,18 +51,18 @@ class SearchPlan final : public Plan {
 
 struct SearchService::State {
   explicit State(const SearchNode& node)
-      : catalogs(node.runtime, node.storage), server(node, catalogs) {}
+      : catalogs(node.runtime, node.storage), server(node, catalogs), waits(node.runtime) {}
 
   void start(const SearchNode& node, Session& session, std::vector<QueuedCommand> commands,
              SearchRun::Options options) {
-    runs.emplace_front(node, catalogs, last_token, session, std::move(commands), options);
+    runs.emplace_front(node, catalogs, waits, session, std::move(commands), options);
     node.shared.router().driver().run(session, std::make_unique<SearchPlan>(runs));
   }
 
   CatalogCache catalogs;
   PartServer server;
+  JobWaits waits;
   std::list<SearchRun> runs;  // at most one per connection
-  uint64_t last_token = 0;
 };
 
 SearchService::SearchService(const SearchNode& node)
@@ -103,9 +106,16 @@ bool SearchService::start_queue(Session& session) {
 
 void SearchService::serve(NodeNumber origin, std::span<const PartitionIndex> partitions,
                           std::string_view request, std::string& reply) {
-  if (const auto part = decode_fields<SearchPartRequest>(request)) {
-    reply = encode_fields(state_->server.serve(origin, partitions, *part));
+  if (const auto part = decode_with_trailer(request, &SearchPartRequest::job)) {
+    reply = encode_with_trailer(state_->server.serve(origin, partitions, *part),
+                                &SearchPartAnswer::pauses);
   }
+}
+
+void SearchService::receive(const member::Notification& notification) {
+  const auto name = decode_fields<SearchJobName>(notification.text);
+  if (name && notification.subject == kSearchJobEnded) state_->waits.on_ended(*name);
+  if (name && notification.subject == kSearchJobCancelled) state_->server.cancel(*name);
 }
 
 void SearchService::on_applied(std::span<const store::Mutation> mutations) {
@@ -119,6 +129,7 @@ void SearchService::run() {
 
 void SearchService::report_tables(TableSizes& tables) const {
   tables.add("search_runs", state_->runs.size());
+  tables.add("search_job_waits", state_->waits.size());
   tables.add("search_jobs", state_->server.jobs());
 }
 

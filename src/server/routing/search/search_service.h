@@ -15,6 +15,10 @@
 #include "resp/reply_writer.h"
 #include "server/routing/route.h"
 
+namespace quoris::member {
+struct Notification;
+}
+
 namespace quoris::store {
 struct Mutation;
 }
@@ -51,6 +55,7 @@ class SearchService {
   // Answers a SearchPartRequest. REQUIRES: this node serves the partitions as their primary.
   void serve(NodeNumber origin, std::span<const PartitionIndex> partitions,
              std::string_view request, std::string& reply);
+  void receive(const member::Notification& notification);
   void on_applied(std::span<const store::Mutation> mutations);
 
   // Called once per turn.
