@@ -628,6 +628,10 @@ void Control::set_has_hints(bool owes) {
   if (status_.set_flag(membership::Notes::kHasHints, owes)) publish_notes();
 }
 
+void Control::set_index_state(topology::IndexState state) {
+  if (status_.set_index_state(state)) publish_notes();
+}
+
 void Control::set_loading(bool is_loading) {
   if (!status_.set_loading(is_loading)) return;
   publish_notes();

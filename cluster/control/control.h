@@ -187,6 +187,7 @@ class Control final : private raft::StorageOwner {
 
   // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
+  void set_index_state(topology::IndexState state);
 
   // Announces whether this node is loading its data from disk. In a cluster that shares data, a
   // loading node has no lease.

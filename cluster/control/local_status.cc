@@ -21,6 +21,8 @@ void LocalStatus::publish(membership::Gossip& gossip, bool is_disk_failing) {
   // Older releases transfer leadership to no member with a flag that they don't know.
   if (!supports(map, topology::Feature::healing))
     notes.flags &= ~(Notes::kEvicts | Notes::kDraining);
+  if ((flags_ & Notes::kIndexState) != 0 && !supports(map, topology::Feature::index_states))
+    notes.flags &= ~Notes::kIndexState;
   // The offset is rounded, so that small changes cause no gossip.
   constexpr int64_t kStepUs = 20'000;
   if (time_.is_known()) {
@@ -50,6 +52,12 @@ uint32_t LocalStatus::loading_flags() const {
 
 bool LocalStatus::set_flag(uint32_t flag, bool is_set) {
   const uint32_t flags = is_set ? flags_ | flag : flags_ & ~flag;
+  return std::exchange(flags_, flags) != flags;
+}
+
+bool LocalStatus::set_index_state(topology::IndexState state) {
+  const uint32_t flags =
+      (flags_ & ~Notes::kIndexState) | (uint32_t{raw(state)} << Notes::kIndexStateShift);
   return std::exchange(flags_, flags) != flags;
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/timekeeper.h"
+#include "cluster/topology/index_state.h"
 
 namespace quoris::control {
 
@@ -32,8 +33,9 @@ class LocalStatus {
   // Nothing if the partitions were not counted since the map changed.
   [[nodiscard]] std::optional<uint32_t> count_of(const Behind& behind) const;
 
-  // Sets or clears one of membership::Notes' flags. Both return whether the value has changed.
+  // Sets or clears one of membership::Notes' flags. All return whether the value has changed.
   bool set_flag(uint32_t flag, bool is_set);
+  [[nodiscard]] bool set_index_state(topology::IndexState state);
   [[nodiscard]] bool set_loading(bool is_loading);
 
   // This node is still loading data that the cluster shares, so it must not act on it yet.

@@ -169,6 +169,10 @@ bool Member::is_from_before(LogIndex version) const {
 
 bool Member::is_well(NodeNumber member) const { return control_->health().is_well(member); }
 
+topology::IndexState Member::index_state(NodeNumber member) const {
+  return control_->health().index_state(member);
+}
+
 // --- actions -------------------------------------------------------------------------------------
 
 void Member::propose(const topology::MapChange& change, ProposalDone done) {
@@ -180,7 +184,8 @@ void Member::report_move(PartitionIndex partition, Epoch epoch, bool can_wait) {
 }
 
 void Member::propose_switches() {
-  const auto switches = moves_.take_due(map(), clock_.monotonic_ns() / kNsPerUs);
+  const auto switches = moves_.take_due(map(), clock_.monotonic_ns() / kNsPerUs,
+                                        [this](NodeNumber node) { return index_state(node); });
   if (!switches) return;
   propose(*switches, [this](const ProposalResult& /*result*/) { moves_.on_answer(); });
 }
@@ -256,6 +261,8 @@ void Member::delete_set_aside(Disk& disk, Log& log) {
       "cluster: deleting the files in {}, because the disk is short and all replicas are in sync",
       control::kSetAsideName);
 }
+
+void Member::set_index_state(topology::IndexState state) { control_->set_index_state(state); }
 
 void Member::set_draining(bool is_draining) {
   control_->status().set_flag(membership::Notes::kDraining, is_draining);

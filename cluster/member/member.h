@@ -33,6 +33,7 @@
 #include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/index_state.h"
 #include "cluster/topology/room_report.h"
 
 namespace quoris::bus {
@@ -148,6 +149,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
+  // Returns what gossip shows, also for this node. All are `current` while an older release runs.
+  [[nodiscard]] topology::IndexState index_state(NodeNumber member) const;
 
   // --- status ------------------------------------------------------------------------------------
   [[nodiscard]] RaisedConditions& conditions();
@@ -193,6 +196,7 @@ class Member final : public TurnHandler {
   void decline_partitions(bool declines);
   // Announces whether this node holds hints. A node is not removed until its hints are delivered.
   void set_has_hints(bool owes);
+  void set_index_state(topology::IndexState state);
 
   // Sets the key count that other nodes display for this one. Called by the node's timer.
   void set_keys(uint64_t keys);

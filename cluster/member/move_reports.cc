@@ -21,7 +21,8 @@ bool MoveReports::has_new() const {
 }
 
 std::optional<topology::SwitchMoves> MoveReports::take_due(const topology::ClusterMap& map,
-                                                           uint64_t now_us) {
+                                                           uint64_t now_us,
+                                                           const topology::IndexStates& indexes) {
   if (is_under_way_ || reports_.empty()) return std::nullopt;
   forget_ended(map);
   const bool takes_all =
@@ -36,7 +37,7 @@ std::optional<topology::SwitchMoves> MoveReports::take_due(const topology::Clust
   }
   if (choices.empty()) return std::nullopt;
   std::vector<topology::PrimaryStep> steps =
-      topology::choose_primaries(map, topology::Among::future, choices);
+      topology::choose_primaries(map, topology::Among::future, choices, indexes);
   // No proposal is possible if none of the future replicas can be a primary right now.
   if (steps.empty()) return std::nullopt;
   is_under_way_ = true;

@@ -17,6 +17,7 @@
 
 #include "base/ids.h"
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/index_state.h"
 #include "cluster/topology/map_change.h"
 
 namespace quoris::member {
@@ -31,8 +32,8 @@ class MoveReports {
   [[nodiscard]] bool has_new() const;
 
   // Returns the change to propose now, if any. The caller proposes it, then calls on_answer().
-  [[nodiscard]] std::optional<topology::SwitchMoves> take_due(const topology::ClusterMap& map,
-                                                              uint64_t now_us);
+  [[nodiscard]] std::optional<topology::SwitchMoves> take_due(
+      const topology::ClusterMap& map, uint64_t now_us, const topology::IndexStates& indexes = {});
 
   // Ends the current proposal. Its result does not matter, because the map shows the outcome.
   void on_answer() { is_under_way_ = false; }

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
@@ -18,6 +20,10 @@ namespace {
 
 // The most partitions that one check transfers for balance.
 constexpr size_t kForBalanceAtOnce = 128;
+
+// Within this time a short build ends, a failed FT.ALTER is withdrawn, and gossip shows whether the
+// replicas have failed too. Queries wait meanwhile, by default for up to ten seconds.
+constexpr uint64_t kOutrankedUsMax = 2'000'000;
 
 }  // namespace
 
@@ -57,7 +63,8 @@ void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
     if (topology::is_degraded(member_.map(), member_.number())) {
       choose_of_all(replicator);
     } else {
-      choose_for_balance(now_us);
+      choose_for_indexes(replicator, now_us);
+      if (wanted_.empty()) choose_for_balance(now_us);
     }
     if (wanted_.empty()) choose_requested(replicator, now_us);
     choose_outvoted(replicator);
@@ -70,7 +77,8 @@ void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
   }
 }
 
-void PrimaryTransfers::choose_of_all(const data::Replicator& replicator) {
+void PrimaryTransfers::choose_of_all(const data::Replicator& replicator,
+                                     std::vector<NodeNumber> unfit) {
   const topology::ClusterMap& map = member_.map();
   std::vector<topology::PrimaryChoice> choices;
   for (size_t i = 0; i < map.partitions.size(); ++i) {
@@ -79,13 +87,32 @@ void PrimaryTransfers::choose_of_all(const data::Replicator& replicator) {
     choices.push_back({.partition = partition, .synced = replicator.successors(partition)});
   }
   if (choices.empty()) return;
-  std::vector<NodeNumber> unfit;
   for (const topology::Member& member : map.members) {
     // A degraded node is a better primary only than one that is stopping or has no disk.
     const bool is_no_better = !gives_all_ && topology::is_degraded(map, member.number);
     if (is_no_better || !member_.is_well(member.number)) unfit.push_back(member.number);
   }
-  wanted_ = topology::choose_successors(map, member_.number(), unfit, choices);
+  wanted_ =
+      topology::choose_successors(map, member_.number(), unfit, choices,
+                                  [this](NodeNumber node) { return member_.index_state(node); });
+}
+
+void PrimaryTransfers::choose_for_indexes(const data::Replicator& replicator, uint64_t now_us) {
+  const uint64_t since_us = std::exchange(outranked_us_, 0);
+  const topology::IndexState own = member_.index_state(member_.number());
+  if (!topology::justifies_transfer(own, topology::IndexState::current) ||
+      QUORIS_PLANTED("search: a primary without its index keeps its partitions")) {
+    return;
+  }
+  std::vector<NodeNumber> unfit;
+  for (const topology::Member& member : member_.map().members) {
+    if (member.departs || !topology::justifies_transfer(own, member_.index_state(member.number)))
+      unfit.push_back(member.number);
+  }
+  choose_of_all(replicator, std::move(unfit));
+  if (wanted_.empty()) return;
+  outranked_us_ = since_us == 0 ? now_us : since_us;
+  if (now_us < outranked_us_ + kOutrankedUsMax) wanted_.clear();
 }
 
 void PrimaryTransfers::choose_for_balance(uint64_t now_us) {
@@ -95,7 +122,10 @@ void PrimaryTransfers::choose_for_balance(uint64_t now_us) {
   wanted_ = topology::make_plan(map, kForBalanceAtOnce).handovers;
   if (wanted_.empty()) balanced_ = map.version;
   std::erase_if(wanted_, [this](const topology::PrimaryStep& step) {
-    return !member_.is_well(step.primary);
+    const bool can_search = topology::allows_balancing(member_.index_state(member_.number()),
+                                                       member_.index_state(step.primary)) ||
+                            QUORIS_PLANTED("search: balancing ignores indexes");
+    return !member_.is_well(step.primary) || !can_search;
   });
 }
 
@@ -114,7 +144,9 @@ void PrimaryTransfers::choose_requested(const data::Replicator& replicator, uint
            topology::is_degraded(map, node) || !member_.is_well(node);
   });
   if (fit.empty()) return;
-  const auto rank = [this](NodeNumber node) { return std::pair(node <= member_.number(), node); };
+  const auto rank = [this](NodeNumber node) {
+    return std::tuple(member_.index_state(node), node <= member_.number(), node);
+  };
   wanted_.push_back({.partition = partition,
                      .epoch = map.partitions.front().epoch,
                      .primary = std::ranges::min(fit, {}, rank)});

@@ -3,6 +3,7 @@
 // Some are transferred for balance, as the planner says, on request, or because most replicas hold
 // a different value than this node. All are transferred while the node shuts down, is degraded or
 // its disk fails: each goes to an in-sync replica on a healthy node, and stays if there is none.
+// So are they while its search indexes can't answer, and those of a replica can.
 // The primary first drains the partition (it queues new requests and answers the others), so no
 // request is aborted.
 //
@@ -45,7 +46,8 @@ class PrimaryTransfers {
 
  private:
   void note_map(uint64_t now_us);
-  void choose_of_all(const data::Replicator& replicator);
+  void choose_of_all(const data::Replicator& replicator, std::vector<NodeNumber> unfit = {});
+  void choose_for_indexes(const data::Replicator& replicator, uint64_t now_us);
   void choose_for_balance(uint64_t now_us);
   void choose_requested(const data::Replicator& replicator, uint64_t now_us);
   void choose_outvoted(const data::Replicator& replicator);
@@ -55,10 +57,11 @@ class PrimaryTransfers {
   uint64_t checked_us_ = 0;
   std::string request_;  // from topology::handover_request()
   uint64_t requested_us_ = 0;
-  LogIndex seen_{0};                            // the map version at the last check
-  size_t led_ = 0;                              // partitions led by this node in that map
-  uint64_t rests_until_us_ = 0;                 // balancing is paused until this time
-  LogIndex balanced_{0};                        // the last map version found to be balanced
+  uint64_t outranked_us_ = 0;    // since when a replica's indexes justify a transfer, or 0
+  LogIndex seen_{0};             // the map version at the last check
+  size_t led_ = 0;               // partitions led by this node in that map
+  uint64_t rests_until_us_ = 0;  // balancing is paused until this time
+  LogIndex balanced_{0};         // the last map version found to be balanced
   std::vector<topology::PrimaryStep> wanted_;   // the transfers chosen at the last check
   std::vector<topology::PrimaryStep> drained_;  // drained transfers, not yet proposed
 };

@@ -192,6 +192,9 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
   // Returns true if this node has a lease and its replicas are in sync, ignoring brief lapses.
   [[nodiscard]] bool is_ready() const;
+
+  [[nodiscard]] bool is_ready_at(uint64_t now_us) const { return readiness_.is_ready(now_us); }
+
   // Returns true if a data message has arrived from `node` since that node last started.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
 

@@ -76,6 +76,8 @@ struct Notes {
   // The member must not be removed yet: it departs and has writes that others' partitions lack, or
   // clients; or it doesn't know that it departs.
   static constexpr uint32_t kHasHints = 1U << 6;
+  static constexpr uint32_t kIndexStateShift = 7;  // a topology::IndexState
+  static constexpr uint32_t kIndexState = 3U << kIndexStateShift;
   static constexpr uint32_t kEvicts = 1U << 9;  // it may evict any key to make room
   // A script has blocked the member for too long: others are to take over its partitions.
   static constexpr uint32_t kScriptFailover = 1U << 10;

@@ -47,6 +47,7 @@ Release first_release_with(Feature feature) {
       return {.major_number = 0, .minor_number = 5};
     case Feature::lasting_locks:
     case Feature::query_settings:
+    case Feature::index_states:
     case Feature::client_limits:
     case Feature::safe_healing:
       return {.major_number = 0, .minor_number = 6};

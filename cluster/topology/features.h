@@ -29,6 +29,7 @@ enum class Feature : uint8_t {
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
   query_settings,  // members obey the `search-*` settings
+  index_states,    // gossip carries each member's IndexState
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
 };

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <tuple>
 
+#include "base/planted.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
@@ -28,8 +29,8 @@ std::vector<NodeNumber> candidates(const Partition& partition, Among among) {
 
 class Chooser {
  public:
-  explicit Chooser(const ClusterMap& map)
-      : map_(map), counts_(kNodeNumberMax + 1), weights_(kNodeNumberMax + 1) {
+  Chooser(const ClusterMap& map, const IndexStates& indexes)
+      : map_(map), indexes_(indexes), counts_(kNodeNumberMax + 1), weights_(kNodeNumberMax + 1) {
     for (const Member& member : map.members) weights_[raw(member.number)] = weight_of(map, member);
     for (const Partition& partition : map.partitions) ++counts_[raw(partition.primary.node)];
   }
@@ -59,7 +60,9 @@ class Chooser {
       const bool is_synced = std::ranges::find(choice.synced, node) != choice.synced.end();
       const bool is_replica = contains(map_.find(choice.partition)->replicas, node);
       const bool is_up = map_.find(node)->state == MemberState::up;
+      const bool is_ranked = indexes_ && !QUORIS_PLANTED("search: indexes don't rank primaries");
       return std::tuple(!is_synced, !is_replica, is_degraded(map_, node), !is_up,
+                        is_ranked ? indexes_(node) : IndexState::current,
                         !contains(preferred_, node));
     };
     if (defects(a) != defects(b)) return defects(a) < defects(b);
@@ -69,6 +72,7 @@ class Chooser {
   }
 
   const ClusterMap& map_;
+  const IndexStates& indexes_;
   const std::vector<NodeNumber> preferred_ = preferred_primaries(map_);
   std::vector<uint32_t> counts_;  // primacies, by number
   std::vector<uint8_t> weights_;  // the same
@@ -87,8 +91,9 @@ std::vector<PartitionIndex> without_primary(const ClusterMap& map) {
 }
 
 std::vector<PrimaryStep> choose_primaries(const ClusterMap& map, Among among,
-                                          std::span<const PrimaryChoice> choices) {
-  Chooser chooser(map);
+                                          std::span<const PrimaryChoice> choices,
+                                          const IndexStates& indexes) {
+  Chooser chooser(map, indexes);
   std::vector<PrimaryStep> steps;
   for (const PrimaryChoice& choice : choices) {
     const Partition* partition = map.find(choice.partition);
@@ -102,7 +107,8 @@ std::vector<PrimaryStep> choose_primaries(const ClusterMap& map, Among among,
 
 std::vector<PrimaryStep> choose_successors(const ClusterMap& map, NodeNumber giver,
                                            std::span<const NodeNumber> unfit,
-                                           std::span<const PrimaryChoice> choices) {
+                                           std::span<const PrimaryChoice> choices,
+                                           const IndexStates& indexes) {
   ClusterMap others = map;
   for (Member& member : others.members) {
     const bool is_unfit = std::ranges::find(unfit, member.number) != unfit.end();
@@ -118,7 +124,7 @@ std::vector<PrimaryStep> choose_successors(const ClusterMap& map, NodeNumber giv
     });
   }
   std::erase_if(possible, [](const PrimaryChoice& choice) { return choice.synced.empty(); });
-  return choose_primaries(others, Among::all, possible);
+  return choose_primaries(others, Among::all, possible, indexes);
 }
 
 }  // namespace quoris::topology

@@ -23,6 +23,11 @@ bool PeerHealth::is_well(NodeNumber node) const {
   return liveness(node) == Liveness::alive && (gossip_->find(node)->notes.flags & kUnfit) == 0;
 }
 
+topology::IndexState PeerHealth::index_state(NodeNumber node) const {
+  const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(node);
+  return index_state_in(seen == nullptr ? 0 : seen->notes.flags);
+}
+
 void PeerHealth::set_relaying(NodeNumber node, Relaying next, Relay relay) {
   Row& row = rows_[node];
   const bool was_bypassed = bypassed_.erase(node) > 0;

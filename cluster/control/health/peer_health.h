@@ -11,6 +11,7 @@
 #include "cluster/member/contract/busy.h"
 #include "cluster/membership/gossip.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/index_state.h"
 
 namespace quoris::control {
 
@@ -21,6 +22,11 @@ enum class LinkState : uint8_t { responsive, unresponsive, stuck };
 
 // The traffic to a member that goes through a third node.
 enum class Relaying : uint8_t { none, control, data, all };
+
+[[nodiscard]] inline topology::IndexState index_state_in(uint32_t flags) {
+  using membership::Notes;
+  return static_cast<topology::IndexState>((flags & Notes::kIndexState) >> Notes::kIndexStateShift);
+}
 
 class PeerHealth {
  public:
@@ -47,6 +53,7 @@ class PeerHealth {
   [[nodiscard]] Liveness liveness(NodeNumber node) const;
   // Returns true if the node is alive and announces nothing that would keep it from being primary.
   [[nodiscard]] bool is_well(NodeNumber node) const;
+  [[nodiscard]] topology::IndexState index_state(NodeNumber node) const;
 
   [[nodiscard]] bool is_degraded(NodeNumber node) const {
     return topology::is_degraded(map_, node);

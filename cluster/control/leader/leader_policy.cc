@@ -96,8 +96,9 @@ class Decider {
     for (const PartitionIndex partition : topology::without_primary(map_)) {
       choices.push_back({.partition = partition, .synced = {}});
     }
+    const auto indexes = [this](NodeNumber node) { return index_state_in(view_.look(node).flags); };
     std::vector<topology::PrimaryStep> steps =
-        topology::choose_primaries(map_, topology::Among::all, choices);
+        topology::choose_primaries(map_, topology::Among::all, choices, indexes);
     if (!steps.empty()) {
       orders_.changes.emplace_back(topology::SetPrimaries{.steps = std::move(steps)});
       return;
