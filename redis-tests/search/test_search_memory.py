@@ -74,3 +74,6 @@ class Restore(ToolTest):
             client.call("FLUSHALL")
             client.call("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit)
             self.quoris("restore", self.backup, "--to", url(server), status=1, says=error)
+            if policy == "noeviction":
+                self.quoris("verify", self.backup, url(server), status=1,
+                            says='index "notes": out of memory')

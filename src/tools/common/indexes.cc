@@ -48,6 +48,11 @@ Result<resp::Value> read_index_info(Client& server, const std::string& name, boo
   return replies->back().items.empty() ? replies->back() : replies->back().items[0];
 }
 
+std::string error_in_index_info(const resp::Value& info) {
+  if (info.items.empty()) return info.text;
+  return field_of(field_of(info, "Index Errors"), "last indexing error").text;
+}
+
 // Doesn't wait for the links of vectors: queries work without them, and they add little memory.
 Status await_index(Client& server, const std::string& name, const LineSink& print,
                    LeftOut& refused) {
@@ -58,9 +63,7 @@ Status await_index(Client& server, const std::string& name, const LineSink& prin
   while (true) {
     const Result<resp::Value> info = read_index_info(server, name, asks_primaries);
     if (!info) return info.error();
-    const std::string error =
-        info->items.empty() ? info->text
-                            : field_of(field_of(*info, "Index Errors"), "last indexing error").text;
+    const std::string error = error_in_index_info(*info);
     if (error.starts_with("OOM")) {
       refused.add(search::refused_index_kind(error), name);
       return ok();
@@ -169,6 +172,17 @@ Status load_indexes(Filler& filler, const KeySource& keys, std::string_view cata
   if (refused.empty()) return ok();
   return Error{Errc::invalid_argument, "the keys are restored, but not all indexes:\n" +
                                            join_strings(refused.lines(), "\n")};
+}
+
+Result<bool> has_index_failed(Site& site, const std::string& name) {
+  for (const bool asks_primaries : {false, true}) {
+    const Result<resp::Value> info = read_index_info(site.owner_of({}), name, asks_primaries);
+    if (!info) return info.error();
+    if (error_in_index_info(*info).starts_with("OOM")) return true;
+    // A transaction would wait for the build.
+    if (parse_double(field_of(*info, "percent_indexed").text).value_or(0) < 1) break;
+  }
+  return false;
 }
 
 std::string counted_indexes(uint64_t count) {

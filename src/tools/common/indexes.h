@@ -26,6 +26,9 @@ namespace quoris::tools {
 [[nodiscard]] Status load_indexes(Filler& filler, const KeySource& keys, std::string_view catalog,
                                   const LineSink& print, LeftOut* left_out = nullptr);
 
+// Returns true if the index has run out of memory at a primary. REQUIRES: database 0 is selected.
+[[nodiscard]] Result<bool> has_index_failed(Site& site, const std::string& name);
+
 // "2 search indexes".
 [[nodiscard]] std::string counted_indexes(uint64_t count);
 

@@ -151,6 +151,19 @@ class VerifyRun {
     }
     for (const std::string& line : lines) env_.print(line);
     index_differences_ = lines.size();
+    // Only Quoris gives exact definitions, and only its indexes can fail.
+    return target->is_exact ? find_failed_indexes(source->catalog) : ok();
+  }
+
+  Status find_failed_indexes(const search::Catalog& wanted) {
+    for (const auto& [name, schema] : wanted.indexes()) {
+      const Result<bool> has_failed = has_index_failed(target_site_, name);
+      if (!has_failed) return has_failed.error();
+      if (!*has_failed) continue;
+      env_.print(fmt::format("index {}: out of memory at the target, so its queries fail",
+                             quote_for_display(name)));
+      ++index_differences_;
+    }
     return ok();
   }
 
