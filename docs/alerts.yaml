@@ -148,6 +148,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the node is building its search indexes after a start. Wait. `INFO search` shows the progress.
+      - alert: QuorisIndexBehind
+        expr: >-
+          quoris_condition{name="index-behind"}
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a search index is being built or is behind, so its queries wait or are slow. Wait. `INFO search` shows the progress. If it stays behind, write less or add nodes.
       - alert: QuorisIndexFailed
         expr: >-
           quoris_condition{name="index-failed"}

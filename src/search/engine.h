@@ -35,6 +35,10 @@ struct Schema;
 // A query in MULTI or a script can't pause, so it fails after this many steps.
 inline constexpr size_t kAtomicStepsMax = 2000 * kStepsPerMs;
 
+// Fault points that stop this work, so that a few documents can stand for a large index.
+inline constexpr std::string_view kStalledBuildPoint = "search: builds stall";
+inline constexpr std::string_view kStalledLinkingPoint = "search: linking stalls";
+
 // The connection that has caused a change. Replication and expiry have none.
 enum class WriterId : uint64_t {};
 inline constexpr WriterId kNoWriter{0};
@@ -87,7 +91,8 @@ struct IndexStatus {
   std::string name{};
   const Index* index = nullptr;  // null if it does not fit; valid until the engine changes
   bool is_building = false;
-  double progress = 1;  // of the build, from 0 to 1
+  bool is_behind = false;  // see LiveIndex
+  double progress = 1;     // of the build, from 0 to 1
   size_t documents = 0;
   size_t failures = 0;
   size_t pending_vectors = 0;

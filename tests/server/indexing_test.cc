@@ -278,12 +278,33 @@ TEST_CASE("indexing: a build after a start shows progress, and delays readiness"
   run.fill(800);
   run(kCreate);
   CHECK_THAT(run("INFO conditions"), !Contains("indexes-loading"));
-  run.indexing().await_builds();
+  run.indexing().health().begin();
   CHECK_THAT(run("FT.INFO i"), Contains("num_docs :800") && Contains("indexing :1"));
   CHECK_THAT(run("INFO conditions"), Contains("indexes-loading"));
   run.wait_ms(1000);
   CHECK_THAT(run("INFO search"), Contains("search_documents:800"));
   CHECK_THAT(run("INFO conditions"), !Contains("indexes-loading"));
+}
+
+TEST_CASE("indexing: readiness waits for earlier marks, but not for later work", "[server]") {
+  fails_with("search: readiness ignores marked keys");
+  Searcher run;
+  run(kCreate);
+  const auto write_burst = [&run](std::string_view word) {
+    run.client.send(fmt::format(
+        "EVAL \"for i = 1, 2000 do redis.call('HSET', 'd:' .. i, 't', '{}' .. i) end\" 0\n", word));
+    run.node.node().run_turn();
+    REQUIRE(run.indexing().engine().status().marked_keys > 0);
+  };
+  IndexHealth& health = run.indexing().health();
+  write_burst("old");
+  health.begin();
+  CHECK(health.delays_readiness());
+  search::Work all = search::Work::unlimited();
+  run.indexing().engine().work(all);
+  write_burst("new");
+  health.advance();
+  CHECK_FALSE(health.delays_readiness());
 }
 
 TEST_CASE("indexing: an index counts against maxmemory until it is dropped", "[server]") {

@@ -157,6 +157,13 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "the node is building its search indexes after a start",
      .remedy = "Wait. `INFO search` shows the progress.",
      .alert_minutes = 60},
+    {.id = Condition::index_behind,
+     .name = "index-behind",
+     .severity = Severity::warning,
+     .cause = "a search index is being built or is behind, so its queries wait or are slow",
+     .remedy =
+         "Wait. `INFO search` shows the progress. If it stays behind, write less or add nodes.",
+     .alert_minutes = 60},
     {.id = Condition::index_failed,
      .name = "index-failed",
      .severity = Severity::critical,

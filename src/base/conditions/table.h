@@ -38,6 +38,7 @@ enum class Condition : uint8_t {
   all_keys_unavailable,
   replicas_not_in_sync,
   indexes_loading,
+  index_behind,
   index_failed,
   index_catalog_damaged,
   index_change_withdrawn,

@@ -60,6 +60,7 @@ void Backlog::pop(const Indexed& indexed) {
   totals_.bytes -= sizeof(Mark) + front().size();
   --totals_.keys;
   marks_.pop_front();
+  ++popped_;
   if (size() > 0) return;
   round_steps_ = overdue_ = 0;
   settle(step_accounts_, UINT64_MAX);

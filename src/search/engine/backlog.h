@@ -16,7 +16,7 @@
 
 namespace quoris::search {
 
-// An index with more debt is behind. It is also the most that is indexed without a pause.
+// A replica with more debt passes queries on. It is also the most that is indexed without a pause.
 inline constexpr size_t kDebtStepsMax = 50 * kStepsPerMs;
 
 // The sums over all backlogs of a node.
@@ -42,6 +42,9 @@ class Backlog {
   [[nodiscard]] size_t size() const { return marks_.size(); }
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
+
+  // Counts the keys that have left the backlog.
+  [[nodiscard]] uint64_t popped() const { return popped_; }
 
   // Estimates the steps that the marked keys will take.
   [[nodiscard]] size_t debt() const { return size() * steps_per_key_; }
@@ -87,6 +90,7 @@ class Backlog {
 
   BacklogTotals& totals_;
   std::deque<Mark> marks_;
+  uint64_t popped_ = 0;
   size_t bytes_ = 0;
   size_t steps_per_key_ = kStepsPerMs / 50;  // a moving average
   size_t round_steps_ = 0;

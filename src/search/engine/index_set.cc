@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "search/engine/scan.h"
 #include "search/schema/catalog.h"
 
@@ -186,6 +187,10 @@ bool IndexSet::cache_altered_graphs(Work& work) {
 
 bool IndexSet::run_build(LiveIndex& index, Work& work) {
   if (index.build().is_done() || !cache_altered_graphs(work)) return true;
+  if (QUORIS_FAULT_POINT(kStalledBuildPoint)) {
+    work.spend(kStepsPerMs);
+    return true;
+  }
   const size_t before = store_.memory();
   const std::shared_ptr<const Schema> schema = index.index().shared_schema();
   index.sweep(work);
@@ -316,6 +321,7 @@ EngineStatus IndexSet::status() const {
     all.indexes.push_back({.name = name,
                            .index = &index,
                            .is_building = !one->build().is_done(),
+                           .is_behind = one->is_behind(),
                            .progress = one->build().progress(IndexedKeys(store_)),
                            .documents = index.documents().size(),
                            .failures = index.documents().totals().failures,

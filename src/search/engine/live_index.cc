@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "search/vector/vector_index.h"
 
@@ -116,13 +117,21 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
 }
 
 bool LiveIndex::has_many_unlinked() const {
-  return was_built_ && !index_.refusal() && index_.pending_vectors() > kUnlinkedVectorsMax;
+  return was_built_ && !index_.refusal() &&
+         index_.pending_vectors() >
+             QUORIS_LIMIT("search: few unlinked vectors", kUnlinkedVectorsMax, size_t{64});
+}
+
+bool LiveIndex::is_behind() const {
+  return !build_.is_done() || backlog_.debt() > 1000 * kStepsPerMs || has_many_unlinked();
 }
 
 void LiveIndex::maintain(Work& work) {
   const size_t pending = index_.pending_vectors();
   index_.maintain(work);
-  backlog_.note_linked(net_growth(pending, index_.pending_vectors()));
+  const size_t count = net_growth(pending, index_.pending_vectors());
+  linked_ += count;
+  backlog_.note_linked(count);
   note_change();
 }
 

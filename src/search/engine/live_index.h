@@ -68,6 +68,13 @@ class LiveIndex {
   [[nodiscard]] const std::set<std::string, std::less<>>& trimmed_keys() const { return trimmed_; }
 
   void maintain(Work& work);
+  [[nodiscard]] bool has_many_unlinked() const;
+
+  // Counts the vectors that maintain() has linked.
+  [[nodiscard]] uint64_t linked() const { return linked_; }
+
+  // Returns true if queries wait for a build or for a second of marks, or scan many vectors.
+  [[nodiscard]] bool is_behind() const;
 
   void add_graphs(std::vector<NamedGraph>& graphs) const;
   // Takes its graphs out of the cache. REQUIRES: the build is done.
@@ -84,12 +91,12 @@ class LiveIndex {
   [[nodiscard]] std::string graph_name(const Field& field) const;
   void note_change();
   void note_build();
-  [[nodiscard]] bool has_many_unlinked() const;
 
   IndexedKeys keys_;
   Workload& workload_;
   Index index_;
   uint64_t serial_;
+  uint64_t linked_ = 0;
   Build build_;
   bool was_built_ = false;
   bool has_scanned_ = false;  // a key was put since the memory was counted

@@ -13,6 +13,7 @@
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
+#include "server/admin/verdict/node_conditions.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/search/search_calls.h"
 #include "server/interop/followers/final_sync.h"
@@ -355,6 +356,7 @@ void Node::tick() {
   jobs_->tick();
   followers_->tick();
   if (final_sync_) final_sync_->tick();
+  storage_.indexing().health().tick(now_ns, is_in_full_sync(modules_));
   condition_reporter_.tick(modules_, now_ns);
   cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();

@@ -37,7 +37,7 @@ void Node::data_is_ready() {
 }
 
 void Node::tell_ready() {
-  storage_.indexing().await_builds();
+  storage_.indexing().health().begin();
   runtime_.log().write(LogLevel::notice, "Ready to accept connections");
 }
 

@@ -127,11 +127,6 @@ void Indexing::withdraw_failed_changes(uint64_t now_ns) {
   }
 }
 
-void Indexing::await_builds() {
-  engine_.refresh();
-  is_starting_ = engine_.is_building();
-}
-
 bool Indexing::wants_turn() const {
   return query_steps_ > 0 || (has_news_ && !storage_.is_loading());
 }
@@ -193,7 +188,7 @@ bool Indexing::has_room_for(const search::DocumentCost& cost) {
   // A full node is slightly above its limit, and needs its indexes back after SWAPDB or FT.ALTER.
   // Writes are refused within the margin, so a node that serves them uses only a part of it.
   uint64_t limit = budget.data_limit_with_margin();
-  if (!is_starting_ && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);
+  if (!health_.is_starting() && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);
   return data + cost.kept <= limit && cost.kept + cost.working <= available_memory();
 }
 
@@ -232,7 +227,7 @@ void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
 }
 
 void Indexing::schedule_work() {
-  if (is_scheduled_ || !(is_starting_ || engine_.has_work())) return;
+  if (is_scheduled_ || !engine_.has_work()) return;
   is_scheduled_ = true;
   const uint64_t pause_us =
       QUORIS_FAULT_POINT("search: background work is slow") ? 2 * kUsPerMs : kIndexingPauseUs;
@@ -242,6 +237,9 @@ void Indexing::schedule_work() {
 void Indexing::work(const TimeShare& share) {
   is_scheduled_ = false;
   if (storage_.is_loading() || !runtime_.gate().allows(GateAction::run_requests)) return;
+  if (QUORIS_FAULT_POINT(engine_.is_building() ? search::kStalledBuildPoint
+                                               : search::kStalledLinkingPoint))
+    return;  // until the next write or second
   // Forwarded requests may wait for this work, and only a turn looks at them.
   if (engine_.has_throttled_writers() || engine_.is_building()) has_news_ = true;
   Clock& clock = runtime_.env().clock;
@@ -257,7 +255,7 @@ void Indexing::work(const TimeShare& share) {
     static_cast<void>(storage_.memory_limit().make_room());
     storage_.outbox().end_turn();
   }
-  if (is_starting_) await_builds();
+  health_.advance();
   schedule_work();
 }
 

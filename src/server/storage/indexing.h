@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/time_share.h"
 #include "search/engine.h"
+#include "server/storage/index_health.h"
 #include "server/storage/memory_budget.h"
 
 namespace quoris::server {
@@ -76,10 +77,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   void end_turn();
   void on_second(uint64_t now_ns);
 
-  // Makes is_starting() true until no index is building. Called once the data is loaded.
-  void await_builds();
-
-  [[nodiscard]] bool is_starting() const { return is_starting_; }
+  [[nodiscard]] IndexHealth& health() { return health_; }
 
   // The index whose FT.ALTER this node has withdrawn within the last hour, if any.
   [[nodiscard]] const std::optional<std::string>& withdrawn() const { return withdrawn_; }
@@ -113,7 +111,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   bool is_scheduled_ = false;
   bool has_news_ = false;  // the engine may have new work
   bool has_had_news_ = false;
-  bool is_starting_ = false;
+  IndexHealth health_{runtime_, *this};
 };
 
 }  // namespace quoris::server

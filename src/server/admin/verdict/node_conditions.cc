@@ -114,9 +114,18 @@ void find_index_faults(Indexing& indexing, RaisedConditions& found) {
                 fmt::format("FT.ALTER of the search index {} was withdrawn for lack of memory",
                             quote_for_display(name->substr(0, kShownNameBytesMax))));
   }
-  if (indexing.is_starting()) found.raise(Condition::indexes_loading);
+  if (indexing.health().delays_readiness()) found.raise(Condition::indexes_loading);
+  if (QUORIS_PLANTED("verdict: it ignores indexes")) return;
   const search::EngineStatus status = indexing.engine().status();
   if (status.is_catalog_damaged) found.raise(Condition::index_catalog_damaged);
+  const auto behind = std::ranges::find_if(status.indexes, &search::IndexStatus::is_behind);
+  if (behind != status.indexes.end() && indexing.health().is_lag_lasting()) {
+    found.raise(Condition::index_behind,
+                fmt::format("the search index {} is {}",
+                            quote_for_display(behind->name.substr(0, kShownNameBytesMax)),
+                            behind->is_building ? "being built, so its queries wait"
+                                                : "behind, so its queries are slow"));
+  }
   const auto failed =
       std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
   if (failed == status.indexes.end()) return;
@@ -170,9 +179,7 @@ void find_older_standby(Modules& node, RaisedConditions& found) {
 }
 
 void find_source_faults(Modules& node, RaisedConditions& found) {
-  const member::Member* const cluster = node.runtime.cluster();
-  if (node.runtime.is_copying_source() ||
-      (cluster != nullptr && is_loading_from_source(cluster->map()))) {
+  if (is_in_full_sync(node)) {
     found.raise(Condition::loading, "a full sync is loading the source's data");
   }
   if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
@@ -205,6 +212,13 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
 }
 
 }  // namespace
+
+bool is_in_full_sync(const Modules& node) {
+  const member::Member* const cluster = node.runtime.cluster();
+  return node.replicaof.is_active() &&
+         (node.runtime.is_copying_source() ||
+          (cluster != nullptr && is_loading_from_source(cluster->map())));
+}
 
 Condition memory_full_condition(Modules& node) {
   return node.runtime.gate().has(GateReason::following) ? Condition::standby_memory_full

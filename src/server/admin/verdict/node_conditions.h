@@ -13,4 +13,7 @@ struct Modules;
 // Returns what full memory means at this site: refused writes, or a paused link.
 [[nodiscard]] Condition memory_full_condition(Modules& node);
 
+// Returns true while a full sync from a source is replacing the data of this node or its cluster.
+[[nodiscard]] bool is_in_full_sync(const Modules& node);
+
 }  // namespace quoris::server

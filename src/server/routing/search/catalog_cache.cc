@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/index_state.h"
 #include "search/schema/catalog.h"
 #include "server/routing/search/protocol.h"
 #include "server/runtime/runtime.h"
@@ -17,7 +18,6 @@ namespace quoris::server {
 
 namespace {
 
-constexpr std::string_view kCatalogVersionSetting = "search-catalog";
 constexpr uint64_t kCatalogConnection = uint64_t{7} << 59;  // no session has this number
 constexpr uint64_t kCatalogRetryNs = 20 * kNsPerMs;
 
@@ -32,10 +32,8 @@ std::shared_ptr<const search::Catalog> catalog_in(const SearchPartAnswer& answer
 void CatalogCache::run() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   if (std::exchange(map_version_, map.version) != map.version) {
-    const std::string* const setting = map.find_setting(kCatalogVersionSetting);
+    const std::string* const setting = map.find_setting(topology::kCatalogVersionSetting);
     const uint64_t version = setting == nullptr ? 0 : parse_uint64(*setting).value_or(0);
-    // A starting node gets its lease only after it has caught up with the map.
-    if (mirrored_ == 0 && version != 0) had_catalog_at_start_ = !runtime_.cluster()->has_lease();
     if (std::exchange(mirrored_, version) != version) refresh();
   }
   if (is_stale_) fetch();
@@ -62,9 +60,10 @@ void CatalogCache::mirror() {
   if (runtime_.partitions() == 1 || !runtime_.replication()->is_led_here(PartitionIndex{0})) return;
   const uint64_t version = raw(store::stored_catalog(storage_.store(), true).version);
   if (version == mirrored_ || !try_begin()) return;
-  runtime_.cluster()->propose(topology::SetSetting{.name = std::string(kCatalogVersionSetting),
-                                                   .value = std::to_string(version)},
-                              [is_busy = is_busy_](const auto& /*result*/) { *is_busy = false; });
+  runtime_.cluster()->propose(
+      topology::SetSetting{.name = std::string(topology::kCatalogVersionSetting),
+                           .value = std::to_string(version)},
+      [is_busy = is_busy_](const auto& /*result*/) { *is_busy = false; });
 }
 
 void CatalogCache::fetch() {
@@ -84,7 +83,6 @@ void CatalogCache::fetch() {
     if (engine.catalog()->version() == known &&
         store::stored_catalog(storage_.store(), true).version == store::kNoVersion) {
       engine.adopt(std::move(catalog));
-      if (known == store::kNoVersion && had_catalog_at_start_) storage_.indexing().await_builds();
       return;
     }
     offer(std::move(catalog));

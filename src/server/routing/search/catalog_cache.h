@@ -50,7 +50,6 @@ class CatalogCache {
   uint64_t mirrored_ = 0;
   uint64_t next_try_ns_ = 0;
   bool is_stale_ = false;
-  bool had_catalog_at_start_ = false;
   // Shared with the callback of a proposal, which may outlive this object.
   std::shared_ptr<bool> is_busy_ = std::make_shared<bool>(false);
 };
