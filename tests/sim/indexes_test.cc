@@ -42,5 +42,17 @@ TEST_CASE("indexes: an index that fails for memory gives no wrong answer, and re
   CHECK(report.reached.contains(search::kIndexRefusalPoint));
 }
 
+TEST_CASE("indexes: green means that a query succeeds through every node", "[sim]") {
+  const auto [scenario, partitions] = GENERATE(table<std::string, std::string>({
+      {"platform-index-failure", "4"},
+      {"platform-index-lag", "1"},
+  }));
+  check_fails_only_with(
+      {{.name = "verdict: it ignores indexes"}},
+      options_of({"--search", "--scenario", scenario, "--nodes", "3", "--partitions", partitions,
+                  "--time", "10s", "--faults", "none"}),
+      {.checker = "platform", .words = "green, but a query"});
+}
+
 }  // namespace
 }  // namespace quoris::sim::indexes_test

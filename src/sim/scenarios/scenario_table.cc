@@ -55,6 +55,8 @@ extern const ScenarioRow kPlatformDestroyScenario;
 extern const ScenarioRow kPlatformDisksScenario;
 extern const ScenarioRow kPlatformFullScenario;
 extern const ScenarioRow kPlatformGrowScenario;
+extern const ScenarioRow kPlatformIndexFailureScenario;
+extern const ScenarioRow kPlatformIndexLagScenario;
 extern const ScenarioRow kPlatformOutageScenario;
 extern const ScenarioRow kPlatformReconfigureScenario;
 extern const ScenarioRow kPlatformReplaceScenario;
@@ -152,6 +154,8 @@ constexpr std::array kScenarioRows = {
     &kPlatformDisksScenario,         //
     &kPlatformFullScenario,          //
     &kPlatformGrowScenario,          //
+    &kPlatformIndexFailureScenario,  //
+    &kPlatformIndexLagScenario,      //
     &kPlatformOutageScenario,        //
     &kPlatformReconfigureScenario,   //
     &kPlatformReplaceScenario,       //

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/transport/pipe.h"
+#include "search/engine.h"
 #include "server/routing/turns/fault_points.h"
 #include "sim/world.h"
 
@@ -50,6 +52,7 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
   // These fire only in the runs that favour them. The first causes a resync each time.
   if (name == data::kStalledSendPoint || name == server::kEarlyWindowPoint) return made;
+  if (name == search::kStalledBuildPoint || name == search::kStalledLinkingPoint) return made;
   if (made.rng.chance(is_disruptive(name) ? kDisruptivePermille : kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
     if (acts_together(name)) made.permille = kAlwaysPermille;
@@ -68,10 +71,17 @@ void SeededFaultPoints::note_broken(std::string_view condition, std::string_view
   complain(fmt::format("{} us: {} does not hold ({}:{})", world().now_us(), condition, file, line));
 }
 
+void SeededFaultPoints::set_forced(std::string_view name, bool is_forced) {
+  std::erase(forced_, name);
+  if (is_forced) forced_.push_back(name);
+}
+
 bool SeededFaultPoints::fires(std::string_view name) {
-  if (!may_fire_ || is_paused_) return false;
-  Point& asked = point(name);
-  if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;
+  if (std::ranges::count(forced_, name) == 0) {
+    if (!may_fire_ || is_paused_) return false;
+    Point& asked = point(name);
+    if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;
+  }
   note_reached(name);
   return true;
 }

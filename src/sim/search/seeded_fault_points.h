@@ -39,6 +39,9 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   // Paused points don't fire.
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
 
+  // A forced point always fires, also while the others are paused or disabled.
+  void set_forced(std::string_view name, bool is_forced);
+
   // How often each rare branch was reached and each fault point fired.
   [[nodiscard]] const std::map<std::string_view, uint64_t>& reached() const { return reached_; }
 
@@ -61,6 +64,7 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   bool is_paused_ = false;
   FaultPoints* before_;
   std::map<std::string_view, Point> points_;
+  std::vector<std::string_view> forced_;
   std::map<std::string_view, uint64_t> reached_;
   FaultPointHits hits_{world()};
 };

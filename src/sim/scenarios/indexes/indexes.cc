@@ -368,7 +368,7 @@ void configure_indexes(SimRng& rng, SimOptions& options) {
 extern constexpr ScenarioRow kIndexesScenario = {
     .name = "indexes",
     .help = "queries are complete and current, and each node's indexes match its keys",
-    .permille = 0,
+    .permille = 120,
     .configure = &configure_indexes,
     .make = &make_scenario<IndexesScenario>};
 

@@ -92,6 +92,24 @@ void FleetClients::probe(Access access, const Report& done) {
       done);
 }
 
+void FleetClients::set_query(Words query, Judge judge) {
+  query_ = std::move(query);
+  judge_ = std::move(judge);
+}
+
+void FleetClients::probe_search(const Report& done) {
+  const FleetClients& owner = source_ != nullptr ? *source_ : *this;
+  if (owner.query_.empty()) return done({});
+  ask_all(
+      [this, &owner](const Machine& machine, size_t list, const Report& report) {
+        if (list > 0) return report({});  // one query covers all partitions
+        client_of(machine).send({owner.query_}, [&owner, report](const Replies& replies) {
+          report(owner.judge_(replies[0]));
+        });
+      },
+      done);
+}
+
 void FleetClients::ask_all(const Request& request, const Report& done) {
   struct Progress {
     size_t open = 0;

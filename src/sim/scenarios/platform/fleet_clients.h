@@ -36,6 +36,14 @@ class FleetClients {
   // errors, or an empty string.
   void probe(Access access, const Report& done);
 
+  // Returns what is wrong with a reply, or an empty string.
+  using Judge = std::function<std::string(const Reply&)>;
+
+  // Sets the search query of this fleet and its standby.
+  void set_query(Words query, Judge judge);
+  // Like probe(), for that query. Without one it succeeds at once.
+  void probe_search(const Report& done);
+
   [[nodiscard]] size_t acknowledged() const;
 
   [[nodiscard]] const std::vector<std::string>& keys() const { return keys_; }
@@ -63,6 +71,8 @@ class FleetClients {
   Report complain_;
   FleetClients* source_;
   SimRng rng_;
+  Words query_;
+  Judge judge_;
   std::vector<std::string> keys_;       // one list in each partition
   std::deque<ScriptedClient> clients_;  // by machine
   std::vector<uint64_t> lives_;         // the process that each client has last talked to

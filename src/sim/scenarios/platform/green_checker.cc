@@ -15,11 +15,14 @@ void GreenChecker::start() {
   }
   if (is_probing_ || now_us < std::max(steady_from_us(), passed_us_ + kUsPerSecond)) return;
   is_probing_ = true;
-  clients_.probe(FleetClients::Access::write, [this, now_us](const std::string& error) {
+  const FleetClients::Report conclude = [this, now_us](const std::string& error) {
     is_probing_ = false;
     if (last_event_us() >= now_us) return;
     if (!error.empty()) return complain_("every verdict is green, but " + error);
     passed_us_ = now_us;
+  };
+  clients_.probe(FleetClients::Access::write, [this, conclude](const std::string& error) {
+    error.empty() ? clients_.probe_search(conclude) : conclude(error);
   });
 }
 

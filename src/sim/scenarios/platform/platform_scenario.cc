@@ -14,6 +14,7 @@
 
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/platform/ballast.h"
+#include "sim/scenarios/platform/fleet_indexes.h"
 #include "sim/scenarios/platform/move_checker.h"
 #include "sim/scenarios/platform/platform.h"
 #include "sim/scenarios/scenario.h"
@@ -25,6 +26,8 @@ namespace {
 
 constexpr std::string_view kFullCacheScenario = "platform-cache";
 constexpr std::string_view kFullNodesScenario = "platform-full";
+constexpr std::string_view kFailedIndexScenario = "platform-index-failure";
+constexpr std::string_view kLaggingIndexScenario = "platform-index-lag";
 constexpr std::string_view kTwoSitesScenario = "platform-standby";
 
 struct PlatformAction {
@@ -102,6 +105,7 @@ class PlatformScenario final : public Scenario {
     if (is_cache_ && standby_world_) sites_.front().clients.fill_cache();
     for (PlatformSite& site : sites_) site.green.start();
     check_recovery();
+    create_index();
     load_ballast();
     steps_.then([this] { begin_round(); });
     poll();
@@ -137,6 +141,22 @@ class PlatformScenario final : public Scenario {
       site.fleet.declare("maxmemory", "2mb");
       site.fleet.declare("maxmemory-policy", "volatile-lru");
     }
+  }
+
+  void create_index() {
+    using enum FleetIndexes::Trouble;
+    const SimOptions& options = context().options;
+    const std::string& scenario = options.scenarios.front();
+    FleetIndexes::Trouble trouble = scenario == kFailedIndexScenario ? failure : lag;
+    if (scenario != kFailedIndexScenario && scenario != kLaggingIndexScenario) {
+      SimRng draws = world().rng_for("indexes of the platform");
+      if (options.is_given("scenario") || draws.chance(500)) return;
+      trouble = std::array{none, none, lag, failure}[draws.below(4)];
+    }
+    PlatformSite& site = sites_.front();
+    site.checkers.add(indexes_.emplace(world(), site.fleet, context().fault_points, steps_));
+    indexes_->create(site.platform, site.clients, trouble);
+    check_recovery();
   }
 
   void load_ballast() {
@@ -240,6 +260,7 @@ class PlatformScenario final : public Scenario {
   StepQueue steps_{world().queue()};
   std::unique_ptr<World> standby_world_;  // null without a standby
   std::deque<PlatformSite> sites_;        // the source comes first
+  std::optional<FleetIndexes> indexes_;
   std::optional<Ballast> ballast_;
   bool is_cache_ = has_platform_flag(context().options, "maxmemory-policy");
   bool has_failed_ = false;
@@ -343,6 +364,10 @@ extern constexpr ScenarioRow kPlatformFullScenario =
     platform_row(kFullNodesScenario, "an outage among nearly full nodes with unequal partitions");
 extern constexpr ScenarioRow kPlatformGrowScenario =
     platform_row("platform-grow", "the platform adds a node, which may split the cluster");
+extern constexpr ScenarioRow kPlatformIndexFailureScenario =
+    platform_row(kFailedIndexScenario, "a search index fails on all nodes, during an update");
+extern constexpr ScenarioRow kPlatformIndexLagScenario =
+    platform_row(kLaggingIndexScenario, "the build of a search index stalls on all nodes");
 extern constexpr ScenarioRow kPlatformOutageScenario =
     platform_row("platform-outage", "the platform leaves a node dead, frozen or isolated");
 extern constexpr ScenarioRow kPlatformReconfigureScenario =
