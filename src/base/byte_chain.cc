@@ -17,6 +17,14 @@ namespace {
 // Up to this size splice() copies. A linked chunk holds more than a quarter of what it occupies.
 constexpr size_t kSpliceCopyMax = ByteChain::kChunkSize / 4;
 
+// Behind this many bytes, which are a backlog, splice() also copies chains with much unused room.
+constexpr size_t kSpliceBacklogMin = 4 * ByteChain::kChunkSize;
+constexpr size_t kSparseCopyMax = 64 * ByteChain::kChunkSize;
+
+bool is_sparse_chain(const ByteChain& chain) {
+  return chain.size() <= kSparseCopyMax && chain.size() < chain.memory() / 8 * 7;
+}
+
 // A gap is made only where as many bytes can follow it in the same block.
 constexpr size_t kRoomBehindGap = 64;
 
@@ -164,7 +172,7 @@ void ByteChain::splice(ByteChain&& other) {
     take(other);
     return;
   }
-  if (other.size_ <= kSpliceCopyMax) {
+  if (other.size_ <= kSpliceCopyMax || (size_ >= kSpliceBacklogMin && is_sparse_chain(other))) {
     for (const Chunk* chunk = other.head_; chunk != nullptr; chunk = chunk->next) {
       append({chunk->begin, other.held(chunk)});
     }

@@ -213,6 +213,19 @@ TEST_CASE("byte chain: many small splices don't pile up chunks", "[base]") {
   CHECK(pending.memory() < 230'000 + 2 * ByteChain::kChunkSize);
 }
 
+TEST_CASE("byte chain: a backlog of half-filled chunks is compacted", "[base]") {
+  const std::string reply = pattern(10'000);
+  ByteChain pending;
+  for (int i = 0; i < 200; ++i) {
+    ByteChain one;
+    one.append(reply);
+    pending.splice(std::move(one));
+  }
+  CHECK(pending.memory() < 2'100'000);
+  pending.consume(199 * reply.size());
+  CHECK(text_of(pending) == reply);
+}
+
 TEST_CASE("byte chain: a move takes everything along, open gaps too", "[base]") {
   ByteChain from;
   from.append("a");
