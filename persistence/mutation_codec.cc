@@ -1,5 +1,6 @@
 #include "persistence/mutation_codec.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <limits>
@@ -231,6 +232,37 @@ class Decoder {
   CodecState state_;
 };
 
+// Unlike size_max(), this is close to the encoded size also for many small mutations.
+size_t tight_size_max(std::span<const Mutation> batch) {
+  const auto bytes_of = [](std::string_view text) {
+    return text.size() + (text.size() < 0x80 ? 0 : kVarintMax);
+  };
+  std::array<char, 2 * MutationEncoder::kOverheadMax> scratch{};
+  MutationEncoder encoder;
+  size_t size = MutationEncoder::kOverheadMax;
+  size_t count = 0;
+  for (Mutation bare : batch) {
+    size += bytes_of(bare.key) + bytes_of(bare.value);
+    bare.key = bare.key.substr(0, 0);
+    bare.value = bare.value.substr(0, 0);
+    size += static_cast<size_t>(encoder.encode({&bare, 1}, scratch.data()) - scratch.data());
+    if (++count % Breath::kUnits == 0) breathe_in_copy();
+  }
+  return size;
+}
+
+// The vector takes several times the payload's size, so it must not double on the way.
+[[gnu::noinline]] bool decode_long_batch(Decoder& decoder, size_t count,
+                                         std::vector<Mutation>& out) {
+  const size_t needed = out.size() + count + 1;  // a replica may add its state record
+  if (needed > out.capacity()) out.reserve(std::max(needed, 2 * out.size()));
+  for (size_t done = 1; done <= count; ++done) {
+    if (!decoder.mutation(out.emplace_back())) return false;
+    if (done % Breath::kUnits == 0) breathe_in_copy();
+  }
+  return true;
+}
+
 }  // namespace
 
 bool keeps_base_version(MutationKind kind) {
@@ -271,14 +303,8 @@ char* MutationEncoder::copy_as_payload(std::span<const Mutation> batch, std::str
 
 SharedBytes encode_shared(std::span<const Mutation> batch) {
   std::string bytes;
-  grow_in_slices(bytes, MutationEncoder::size_max(batch));
+  grow_in_slices(bytes, tight_size_max(batch));
   bytes.resize(static_cast<size_t>(MutationEncoder().encode(batch, bytes.data()) - bytes.data()));
-  // The estimate is far too high for a batch of many small mutations.
-  if (bytes.size() < bytes.capacity() / 2) {
-    std::string exact;
-    append_bytes(exact, bytes);
-    bytes.swap(exact);
-  }
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
@@ -341,12 +367,23 @@ char* MutationEncoder::encode_body(const Mutation& mutation, char* out) const {
   while (!decoder.at_end()) {
     uint64_t count = 0;
     if (!decoder.batch_count(count)) return false;
-    for (uint64_t i = 0; i < count; ++i) {
-      if (!decoder.mutation(out.emplace_back())) return false;
+    if (count > kLongBatchMutations) [[unlikely]] {
+      Decoder copy = decoder;  // so that `decoder` can stay in registers
+      if (!decode_long_batch(copy, count, out)) return false;
+      decoder = copy;
+    } else {
+      for (uint64_t i = 0; i < count; ++i) {
+        if (!decoder.mutation(out.emplace_back())) return false;
+      }
     }
     if (batch_sizes != nullptr) batch_sizes->push_back(static_cast<size_t>(count));
   }
   return true;
+}
+
+size_t first_batch_count(std::string_view payload) {
+  uint64_t count = 0;
+  return Decoder(payload).batch_count(count) ? count : 0;
 }
 
 [[gnu::flatten]] bool decode_first(std::string_view payload, Mutation& out) {

@@ -32,6 +32,9 @@
 
 namespace quoris::persistence {
 
+// A batch with more mutations is *long*: its decoded form takes megabytes.
+inline constexpr size_t kLongBatchMutations = 16'384;
+
 // The codec's memory of the mutation before. Both sides begin anew with each frame, or with the
 // first part of what goes in parts.
 struct CodecState {
@@ -81,6 +84,9 @@ class MutationEncoder {
 // gets the number of mutations of each batch.
 [[nodiscard]] bool decode_batches(std::string_view payload, std::vector<store::Mutation>& out,
                                   std::vector<size_t>* batch_sizes = nullptr);
+
+// Returns the number of mutations in the payload's first batch, or 0 if it is malformed.
+[[nodiscard]] size_t first_batch_count(std::string_view payload);
 
 // Decodes only the first mutation of a payload. Returns false if there is none.
 [[nodiscard]] bool decode_first(std::string_view payload, store::Mutation& out);

@@ -599,6 +599,7 @@ void Replicator::on_turn_end() {
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
   context_.staging().end_turn();
+  context_.replica_store().release_decoded();
   context_.transfers().end_turn();
   const uint64_t now_us = context_.now_us();
   context_.touched().take([&](PartitionIndex index) {

@@ -30,7 +30,17 @@ class UnequalNodes(ClusterTest):
         self.assertIn(NO_MEMORY, small.raw("MGET", own_keys[0], *keys))
         large.call("SETRANGE", keys[0], 60 * MIB, "x")
         self.assertIn(NO_MEMORY, small.raw("GET", keys[0]))
+        self.assertIn(NO_MEMORY, small.pipeline([("MULTI",), ("GET", keys[0]), ("EXEC",)])[-1].raw)
         self.assertEqual(len(small.call("GET", keys[1])), 250_001)
+
+    def test_a_replica_decodes_many_tiny_writes_once_and_frees_them(self):
+        cluster = self.start("--busy-reply-threshold", "60000", limits=("1gb", "1gb", "64mb"))
+        client = self.enterContext(cluster.nodes[0].client())
+        client.call("EVAL", "for i = 1, 140000 do redis.call('SET', i % 10, 'v') end", 0)
+        client.call("CONSISTENCY", "ALL")
+        cluster.wait(lambda: client.call("SET", "last", 1), "all replicas have the writes", 30)
+        cluster.wait(lambda: int(cluster.nodes[2].info("memory")["used_memory"]) < 16 * MIB,
+                     "the memory returns", 30)
 
     def test_a_small_primary_refuses_watch_and_blocking_commands(self):
         (large, _), (_, keys) = self.unreplicated()

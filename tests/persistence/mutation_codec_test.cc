@@ -178,4 +178,17 @@ TEST_CASE("mutation codec: random and damaged bytes never lead outside the paylo
   }
 }
 
+TEST_CASE("mutation codec: a long batch is encoded and decoded without spare room",
+          "[persistence]") {
+  const std::string value(20'000, 'v');
+  std::vector<Mutation> batch(kLongBatchMutations, sample_set());
+  batch.push_back(sample_set(value, value));
+  const SharedBytes payload = encode_shared(batch);
+  CHECK((*payload == encoded({batch})));
+  CHECK(payload->capacity() < payload->size() / 10 * 11);
+  CHECK(first_batch_count(*payload) == batch.size());
+  CHECK(decoded(*payload).capacity() == batch.size() + 1);
+  CHECK((*encode_shared(sample_mutations()) == encoded({sample_mutations()})));
+}
+
 }  // namespace quoris::persistence

@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "base/memory_guard.h"
+#include "persistence/mutation_codec.h"
 
 namespace quoris::data {
 namespace {
 
 constexpr uint64_t kUncheckedBatchesBytesMax = uint64_t{64} << 10;
+constexpr uint64_t kEntryOverheadBytes = 32;
 // Keeps the sum of the sizes that peers report from overflowing.
 constexpr uint64_t kReplicaBytesMax = uint64_t{1} << 46;
 
@@ -66,11 +68,14 @@ member::ReplicaNeed IncomingMemory::need_of(NodeNumber sender,
   std::map<std::pair<DbIndex, std::string_view>, uint64_t> resized;
   uint64_t added = 0;
   uint64_t freed = 0;
+  const bool is_long = batch.size() > persistence::kLongBatchMutations;
+  if (is_long) need.received = batch.size_bytes();
   for (const store::Mutation& mutation : batch) {
     need.received += mutation.value.size();
     // Deletes write records too, for the journal and for transactions.
     if (replica_store_.layout().is_records(mutation.db)) continue;
-    added += added_by_mutation(mutation);
+    const uint64_t value_bytes = added_by_mutation(mutation);
+    added += value_bytes + (is_long && value_bytes > 0 ? kEntryOverheadBytes : 0);
     // Looking up each small value would slow a resync down.
     bool frees_value =
         mutation.kind == remove || mutation.kind == expire ||
@@ -87,6 +92,14 @@ member::ReplicaNeed IncomingMemory::need_of(NodeNumber sender,
     if (const store::Entry* const entry = entry_of(mutation)) freed += entry->memory();
   }
   return need;
+}
+
+bool IncomingMemory::take_for_decoding(NodeNumber sender, std::string_view batch) {
+  const size_t count = persistence::first_batch_count(batch);
+  return count <= persistence::kLongBatchMutations ||
+         take({.sender = sender,
+               .bytes = count * sizeof(store::Mutation),
+               .received = batch.size()});
 }
 
 bool IncomingMemory::take_for_batch(NodeNumber sender, std::span<const store::Mutation> batch) {

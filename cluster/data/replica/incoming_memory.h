@@ -26,6 +26,8 @@ class IncomingMemory {
     return parts_.budget == nullptr || parts_.budget->take(need);
   }
 
+  [[nodiscard]] bool take_for_decoding(NodeNumber sender, std::string_view batch);
+
   // Never refuses a batch that adds little, so that a full node still applies deletes.
   [[nodiscard]] bool take_for_batch(NodeNumber sender, std::span<const store::Mutation> batch);
 

@@ -243,14 +243,17 @@ bool Replica::take(NodeNumber sender, Epoch of, uint64_t count, const std::strin
   QUORIS_INVARIANT(count == state_.position.count + 1);
   const bool may_share = owner != nullptr && !context_.parts().outbox.is_open();
   ReplicaStore& replica_store = context_.replica_store();
-  const auto mutations = replica_store.read(index_, batch);
-  if (mutations && !context_.incoming_memory().take_for_batch(sender, *mutations)) [[unlikely]] {
+  IncomingMemory& memory = context_.incoming_memory();
+  const bool may_decode =
+      batch.size() <= kLargeItemBytes || memory.take_for_decoding(sender, batch);
+  const auto mutations = may_decode ? replica_store.read(index_, batch) : std::nullopt;
+  if (!may_decode || (mutations && !memory.take_for_batch(sender, *mutations))) [[unlikely]] {
     stop_for_memory(sender);
     return false;
   }
   replica_store.begin();
   // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
-  const bool is_good = !batch.empty() && mutations && replica_store.apply_borrowed(*mutations);
+  const bool is_good = !batch.empty() && mutations && replica_store.apply_decoded();
   const bool is_new_epoch = of != state_.position.synced;
   if (is_good) {
     state_.enter(of);
@@ -267,7 +270,7 @@ bool Replica::take(NodeNumber sender, Epoch of, uint64_t count, const std::strin
         LogTopic::replication,
         "partition {}: received the write at offset {} from the primary ({} bytes, epoch {}): {}",
         raw(index_), count, batch.size(), raw(of),
-        is_good ? format_keys(*mutations)
+        is_good ? format_keys(*replica_store.read(index_, batch))
                 : "it cannot be applied, so this replica is incomplete until it is resynced");
   }
   if (!is_good) return false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <iterator>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/field_codec.h"
@@ -245,6 +246,26 @@ bool ReplicaStore::apply_borrowed(std::span<const Mutation> batch) {
     if (outbox_.sink() != nullptr) outbox_.emit_borrowed(mutation);
   }
   return true;
+}
+
+bool ReplicaStore::apply_decoded() {
+  if (mutations_.size() <= persistence::kLongBatchMutations) [[likely]]
+    return apply_borrowed(mutations_);
+  QUORIS_ASSERT(is_writing_);
+  std::vector<Mutation> batch = std::exchange(mutations_, {});
+  const auto failed = std::ranges::find_if_not(batch, [this](const Mutation& mutation) {
+    store_.breath().work();
+    return store::apply(store_, mutation, true);
+  });
+  const bool is_good = failed == batch.end();
+  batch.erase(failed, batch.end());
+  if (outbox_.sink() != nullptr) outbox_.emit_all_borrowed(std::move(batch));
+  return is_good;
+}
+
+void ReplicaStore::release_decoded() {
+  if (mutations_.capacity() > persistence::kLongBatchMutations)
+    mutations_ = std::vector<Mutation>();
 }
 
 // --- leaves -------------------------------------------------------------------------------------

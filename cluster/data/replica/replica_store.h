@@ -117,6 +117,9 @@ class ReplicaStore {
   // Like apply(), but copies no bytes for the log. REQUIRES: they stay valid until end().
   [[nodiscard]] bool apply_borrowed(std::span<const store::Mutation> batch);
 
+  // Like apply_borrowed(), for the result of the last read(), which becomes invalid.
+  [[nodiscard]] bool apply_decoded();
+
   [[nodiscard]] bool apply(PartitionIndex partition, std::string_view batch) {
     const auto mutations = read(partition, batch);
     return mutations && apply(*mutations);
@@ -165,6 +168,8 @@ class ReplicaStore {
   // nothing if the batch is not a valid change of this partition.
   [[nodiscard]] std::optional<std::span<const store::Mutation>> read(PartitionIndex partition,
                                                                      std::string_view batch);
+  // Frees the result of read() if it is long.
+  void release_decoded();
 
   // Returns the hashes of the leaves from `from` up to `until`.
   [[nodiscard]] std::vector<uint64_t> leaf_hashes(PartitionIndex partition, unsigned bits,

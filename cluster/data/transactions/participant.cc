@@ -269,6 +269,7 @@ void Participant::apply() {
   }
   std::vector<store::Mutation> failed;
   for (store::Mutation mutation : *mutations) {
+    context_.parts().outbox.breath().work();
     restore_base_version(context_.parts().store, mutation);
     if (store::apply(context_.parts().store, mutation, true)) {
       context_.parts().outbox.emit(mutation);

@@ -92,8 +92,10 @@ bool CommandMemory::can_replicate(const MemoryNeed& need) const {
   const bool is_script = parts_.command.spec->group == command::CommandGroup::scripting;
   const uint64_t values = std::max(need.kept, is_script && need.logged > 0 ? batch : need.logged);
   const bool deletes = parts_.command.has(command::write) && !parts_.command.has(command::denyoom);
+  const uint64_t decoded = parts_.storage.outbox().open_batch().size_bytes();
   return values == 0 || deletes || std::max(values, batch) <= kOrdinaryCommandBytes ||
-         majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db, values + batch);
+         majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db,
+                             values + batch + decoded);
 }
 
 bool CommandMemory::has_room(uint64_t bytes) const {

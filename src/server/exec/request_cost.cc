@@ -13,7 +13,7 @@ constexpr uint64_t kStoredBytesPerKey = 24;
 constexpr uint64_t kLoggedBytesPerKey = 16;
 constexpr uint64_t kUndoBytesPerKey = 64;
 constexpr uint64_t kShortReplyBytes = 16;
-// The outbox grows by doubling, and the encoder begins with room for the longest form.
+// The outbox grows by doubling.
 constexpr uint64_t kBytesPerMutation = 2 * sizeof(store::Mutation) + 32;
 constexpr uint64_t kPackedBytesPerWord = 2;
 constexpr uint64_t kTableBytesPerWord = 22;

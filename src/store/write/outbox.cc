@@ -87,6 +87,13 @@ void Outbox::emit_borrowed(const Mutation& mutation) {
   batch_bytes_ += bytes_of(mutation);
 }
 
+void Outbox::emit_all_borrowed(std::vector<Mutation> mutations) {
+  QUORIS_ASSERT(depth_ > 0);
+  for (const Mutation& mutation : mutations) batch_bytes_ += bytes_of(mutation);
+  if (batch_.empty()) return batch_.swap(mutations);
+  batch_.insert(batch_.end(), mutations.begin(), mutations.end());
+}
+
 void Outbox::emit(const Mutation& mutation) {
   emit_borrowed(mutation);
   Mutation& kept = batch_.back();

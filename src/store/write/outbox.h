@@ -108,7 +108,10 @@ class Outbox final : public MutationSink {
   // Like emit(), but copies no bytes. REQUIRES: key and value stay valid until the batch has ended.
   void emit_borrowed(const Mutation& mutation);
 
-  // The same, but only the value must stay valid.
+  // The same for many mutations. An empty batch takes over their vector.
+  void emit_all_borrowed(std::vector<Mutation> mutations);
+
+  // Like emit_borrowed(), but only the value must stay valid.
   void emit_with_borrowed_value(const Mutation& mutation) {
     emit_borrowed(mutation);
     batch_.back().key = bytes_.copy(mutation.key);
