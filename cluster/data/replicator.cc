@@ -51,6 +51,13 @@ Replicator::Replicator(const Parts& parts, uint16_t capacity)
         return raw(where.partition) >= count() ||
                at(where.partition).replica().admits_change(from, where.epoch, bytes);
       });
+  context_.peers().check_large_payloads(
+      [this](std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes) {
+        if (!answered_id) return context_.executor().check_arrival(head, bytes);
+        const std::string* const request = coordinator_.content_of(*answered_id);
+        return context_.executor().check_answer(request != nullptr ? *request : std::string_view(),
+                                                head, bytes);
+      });
   parts.outbox.add_listener(*this);
 }
 

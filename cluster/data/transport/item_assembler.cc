@@ -61,8 +61,10 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   if (left == 0) return;
   const bool is_request = left == kNumbersBeforeContent;
   const bool is_answer = number == ordinal_of<Answer>();
+  std::optional<uint64_t> answered_id;
   for (; left > 0; --left) {
     if (!get_varint(at, end, number)) return;
+    if (is_answer && !answered_id) answered_id = number;
   }
   const std::string_view head(part.data(), at);
   if (!get_varint(at, end, number)) return;
@@ -70,7 +72,7 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   missing_ = number;
   const std::optional<PartitionEpoch> where = destination_of_change(head);
   is_discarded_ = where && filter && !filter(*where, missing_);
-  if ((is_request || is_answer) && check_) stand_in_ = check_(is_answer, {at, end}, missing_);
+  if ((is_request || is_answer) && check_) stand_in_ = check_(answered_id, {at, end}, missing_);
   if (!is_discarded_ && !stand_in_) payload_.reserve(std::min(missing_, kReservedPayloadMax));
   part = {at, end};
 }

@@ -36,7 +36,7 @@ class ItemAssembler {
 
   // Sees the payload of a request or answer begin, and may return a replacement for it.
   using PayloadCheck = std::function<std::optional<std::string>(
-      bool is_answer, std::string_view head, uint64_t bytes)>;
+      std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes)>;
 
   void check_payloads(PayloadCheck check) { check_ = std::move(check); }
 

@@ -48,9 +48,8 @@ Peers::Peer& Peers::create(NodeNumber node) {
         return !filter_ || filter_(node, where, bytes);
       });
   by_number_[raw(node)]->pipe.check_large_payloads(
-      [this](bool is_answer, std::string_view head, uint64_t bytes) {
-        return is_answer ? parts_.executor.check_answer(head, bytes)
-                         : parts_.executor.check_arrival(head, bytes);
+      [this](std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes) {
+        return check_ ? check_(answered_id, head, bytes) : std::nullopt;
       });
   return *by_number_[raw(node)];
 }

@@ -104,6 +104,9 @@ class Peers {
   // A large change is discarded as it arrives if the filter returns false.
   void filter_large_changes(ChangeFilter filter) { filter_ = std::move(filter); }
 
+  // The check may replace a large request or answer as it arrives.
+  void check_large_payloads(ItemAssembler::PayloadCheck check) { check_ = std::move(check); }
+
   // While this is set, a peer's frames wait from the first part of its next large item on.
   void hold_large_items(bool holds) {
     if (holds_large_items_ && !holds) has_work_ = true;
@@ -146,6 +149,7 @@ class Peers {
   bool has_work_ = false;
   bool has_ticked_ = false;  // tick() has run since the last flush()
   ChangeFilter filter_;
+  ItemAssembler::PayloadCheck check_;
 };
 
 }  // namespace quoris::data

@@ -137,7 +137,9 @@ class Executor {
   }
 
   // The same for a reply that has begun to arrive. After a refusal it returns the error.
-  [[nodiscard]] virtual std::optional<std::string> check_answer(std::string_view /*head*/,
+  // `request` is the content of the request, or empty if that has ended.
+  [[nodiscard]] virtual std::optional<std::string> check_answer(std::string_view /*request*/,
+                                                                std::string_view /*head*/,
                                                                 uint64_t /*bytes*/) {
     return std::nullopt;
   }

@@ -138,11 +138,10 @@ void Replies::fill(SlotId slot, std::string_view bytes) {
 
 // The node that has refused a forwarded command doesn't know all users.
 void Replies::report_refusal(SlotId slot, std::string_view error) {
-  error = error.substr(0, error.find('\r'));
-  if (slot.command == nullptr || error.find("more memory than") == std::string_view::npos) return;
+  if (slot.command == nullptr || !is_memory_error(error)) return;
   if (const Session* const session = connections_.clients().find(slot.session)) {
     storage_.memory_incidents().report(MemoryAction::refused, *session, slot.command->full_name,
-                                       "the node that ran the command lacks the memory");
+                                       "the command or its reply does not fit on one of the nodes");
   }
 }
 

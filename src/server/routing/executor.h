@@ -72,9 +72,10 @@ class Executor final : public member::Executor {
     return incoming_.check_arrival(head, bytes);
   }
 
-  [[nodiscard]] std::optional<std::string> check_answer(std::string_view head,
+  [[nodiscard]] std::optional<std::string> check_answer(std::string_view request,
+                                                        std::string_view head,
                                                         uint64_t bytes) override {
-    return check_incoming_reply(exec_, head, bytes);
+    return check_arriving_answer(exec_, request, head, bytes);
   }
 
   [[nodiscard]] std::optional<std::string> check_sequenced(std::string_view content) override {

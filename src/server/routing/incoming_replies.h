@@ -16,4 +16,15 @@ class Exec;
 [[nodiscard]] std::optional<std::string> check_incoming_reply(Exec& exec, std::string_view head,
                                                               uint64_t bytes);
 
+// The same for an answer to `request` that has begun to arrive. Any answer to a client's command or
+// transaction is replaced, in the encoding that the request expects.
+[[nodiscard]] std::optional<std::string> check_arriving_answer(Exec& exec, std::string_view request,
+                                                               std::string_view head,
+                                                               uint64_t bytes);
+
+[[nodiscard]] bool take_reply_memory(Exec& exec, uint64_t bytes);
+
+// Returns the RESP error that replaces a reply.
+[[nodiscard]] std::string dropped_reply();
+
 }  // namespace quoris::server

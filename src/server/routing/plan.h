@@ -22,6 +22,7 @@
 #include "command/table.h"
 #include "server/runtime/caller.h"
 #include "server/stats/level_counts.h"
+#include "server/storage/memory_incidents.h"
 
 namespace quoris::server {
 
@@ -66,9 +67,7 @@ struct Response {
   // Returns true for an error reply. REQUIRES: `reply` is RESP; binary data may begin with '-' too.
   [[nodiscard]] bool is_error() const { return reply.starts_with('-'); }
 
-  [[nodiscard]] bool is_memory_error() const {
-    return is_error() && reply.find("more memory than") != std::string::npos;
-  }
+  [[nodiscard]] bool is_memory_error() const { return server::is_memory_error(reply); }
 };
 
 using Responses = std::span<const Response>;

@@ -12,6 +12,7 @@
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/routing/command_order.h"
+#include "server/routing/incoming_replies.h"
 #include "server/routing/merging.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
@@ -166,16 +167,26 @@ class ExecPlan final : public Plan {
 
   Step finish(Responses responses) {
     if (responses.empty()) return run_local_commands();
+    // At most two further copies exist at a time on the way to the client's output.
+    if (!take_reply_memory(exec_, 2 * responses.front().reply.size())) return drop_reply();
     FieldReader reader(responses.front().reply);
     if (responses.front().outcome != member::Outcome::done || !reader.get(answer_)) {
       return step::Reply{responses.front().reply};
     }
+    if (!answer_.ran && answer_.replies.front() == dropped_reply()) return drop_reply();
     if (!answer_.ran) return step::Reply{std::move(answer_.replies.front())};
     if (answer_.replies.size() != transaction_.queue.size()) return step::NextTurn{};
     step::Reply reply{array_header(answer_.replies.size())};
     reply.bytes.reserve(reply.bytes.size() + responses.front().reply.size());
     for (std::string& one : answer_.replies) append_bytes(reply.bytes, std::exchange(one, {}));
     return reply;
+  }
+
+  // The transaction has run, so its local commands, such as SELECT, must run too.
+  Step drop_reply() {
+    answer_ = {};
+    if (has_local_command(transaction_)) return step::NextTurn{};
+    return step::Reply{dropped_reply()};
   }
 
   static void add_keys(RemoteRequestWriter& content, const Watched& keys) {
@@ -276,6 +287,7 @@ class ExecPlan final : public Plan {
     session_.set_in_exec(false);
     if (holds_connection()) Tracking::end_caching(session_, nullptr);
     storage_.outbox().end();
+    if (!answer_.ran) return {dropped_reply()};
     step::Reply reply;
     bytes.copy_to(reply.bytes);
     return reply;

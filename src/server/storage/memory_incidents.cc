@@ -9,6 +9,12 @@
 
 namespace quoris::server {
 
+bool is_memory_error(std::string_view reply) {
+  return reply.starts_with('-') &&
+         reply.substr(0, reply.find('\r')).find("needs more memory than this node") !=
+             std::string_view::npos;
+}
+
 void MemoryIncidents::report(MemoryAction action, const Caller& caller, std::string_view command,
                              std::string_view reason) {
   report(action, client_of(caller), command, reason);
@@ -18,7 +24,8 @@ MemoryIncidents::Client MemoryIncidents::client_of(const Caller& caller) const {
   constexpr size_t kNameBytesMax = 128;
   return {.address = std::string(caller.address()),
           .name = std::string(caller.name().substr(0, kNameBytesMax)),
-          .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax))};
+          .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax)),
+          .is_forwarded = caller.client_session() == nullptr};
 }
 
 void MemoryIncidents::report(MemoryAction action, const Client& client, std::string_view command,
@@ -30,20 +37,23 @@ void MemoryIncidents::report(MemoryAction action, const Client& client, std::str
                       .user = client.user,
                       .command = std::string(command),
                       .action = is_refusal ? "refused" : "disconnected"};
-  if (counts_.size() >= kSeriesMax && !counts_.contains(labels)) {
-    counts_.erase(std::ranges::min_element(counts_, {}, &decltype(counts_)::value_type::second));
+  if (!client.is_forwarded) {
+    if (counts_.size() >= kSeriesMax && !counts_.contains(labels)) {
+      counts_.erase(std::ranges::min_element(counts_, {}, &decltype(counts_)::value_type::second));
+    }
+    ++counts_[labels];
   }
-  ++counts_[labels];
   if (is_refusal &&
       !refusal_limiter_.may_log(labels.client + ' ' + labels.user + ' ' + labels.command,
                                 runtime_.env().clock.monotonic_ns())) {
     return;
   }
+  const std::string user =
+      client.is_forwarded ? "(forwarded)" : "user=" + quote_for_display(client.user);
   runtime_.log().write(LogLevel::warning,
-                       "{} client addr={} name={} user={} cmd={} to stay within memory-limit: {}{}",
-                       labels.action, address, quote_for_display(client.name),
-                       quote_for_display(labels.user), command, reason,
-                       is_refusal ? " (logged at most once a minute)" : "");
+                       "{} client addr={} name={} {} cmd={} to stay within memory-limit: {}{}",
+                       labels.action, address, quote_for_display(client.name), user, command,
+                       reason, is_refusal ? " (logged at most once a minute)" : "");
 }
 
 }  // namespace quoris::server

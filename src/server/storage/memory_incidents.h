@@ -17,6 +17,9 @@ class StorageOwner;
 
 enum class MemoryAction : uint8_t { refused, disconnected };
 
+// Returns true if the RESP reply begins with one of the errors for a lack of memory.
+[[nodiscard]] bool is_memory_error(std::string_view reply);
+
 class MemoryIncidents {
  public:
   struct Labels {
@@ -32,6 +35,7 @@ class MemoryIncidents {
     std::string address;
     std::string name;
     std::string user;
+    bool is_forwarded = false;  // only logged: the client's node knows the user, and counts it
   };
 
   MemoryIncidents(Runtime& runtime, StorageOwner& owner) : runtime_(runtime), owner_(owner) {}

@@ -1,0 +1,60 @@
+// Replies that don't fit into the memory of the client's node: docs/internals/memory.md.
+#include <catch2/catch.hpp>
+
+#include "base/units.h"
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::refused_replies_test {
+namespace {
+
+// Key x has 2 MB. One node has only so much free memory.
+struct Stage {
+  Stage(Role full, uint64_t free_bytes) : ballast(storage_of(full).budget()) {
+    client.expect("SETRANGE x 1999999 v", "2000000");
+    cluster.run(500);
+    ballast.set(storage_of(full).budget().available() - free_bytes);
+  }
+
+  server::Storage& storage_of(Role role) { return cluster.world().machine(role).node()->storage(); }
+
+  ScriptedCluster cluster{{.settings = {{"memory-limit", "64mb"}}, .has_large_items = true}};
+  Connection& client = cluster.connect();
+  server::MemoryPromise ballast;
+};
+
+TEST_CASE("refused replies: the client gets an error and its writes stay", "[sim][stories]") {
+  tell("memory: a reply arrives without asking", [] {
+    Stage stage(kCoordinator, server::kMiB);
+    stage.client.send_pipeline({"GET x", "MULTI", "INCR a", "GET x", "EXEC", "GET a"});
+    return stage.client.replies() == "-ERR, OK, QUEUED, QUEUED, -ERR, 1";
+  });
+}
+
+TEST_CASE("refused replies: the local commands of a transaction still run", "[sim][stories]") {
+  // With 3 MiB the answer arrives, but its copies don't fit.
+  Stage stage(kCoordinator, GENERATE(server::kMiB, 3 * server::kMiB));
+  stage.client.send_pipeline({"MULTI", "GET x", "CLIENT SETNAME new", "EXEC", "CLIENT GETNAME"});
+  CHECK(stage.client.replies() == "OK, QUEUED, QUEUED, -ERR, new");
+}
+
+TEST_CASE("refused replies: a blocking pop at ONE gets the error", "[sim][stories]") {
+  Stage stage(kCoordinator, server::kMiB);
+  stage.client.expect(R"lua(EVAL "redis.call('RPUSH', '{x}l', redis.call('GET', 'x'))" 1 x)lua",
+                      "nil");
+  stage.client.expect("CONSISTENCY ONE", "OK");
+  CHECK(stage.client.ask("BLPOP {x}l 0") == "-ERR");
+  CHECK(stage.client.ask("WAIT 2 0") == "2");
+}
+
+TEST_CASE("refused replies: only the client's node counts a refusal", "[sim][stories]") {
+  Stage stage(kPrimaryX, server::kMiB);
+  stage.client.expect("GET x", "-OOM");
+  CHECK(stage.storage_of(kPrimaryX).memory_incidents().counts().empty());
+  const auto& counts = stage.storage_of(kCoordinator).memory_incidents().counts();
+  REQUIRE(counts.size() == 1);
+  CHECK(counts.begin()->first.user == "default");
+  CHECK(counts.begin()->second == 1);
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::refused_replies_test
