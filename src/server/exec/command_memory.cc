@@ -130,6 +130,10 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
     const uint64_t batch = outbox.open_bytes() + need.logged;
     bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies) -
              std::min(batch, promised);
+    // The backlog doesn't copy a batch that has outgrown it.
+    if (parts_.runtime.replication() != nullptr && !is_sequenced) {
+      bytes -= net_growth(outbox.open_bytes(), parts_.storage.limits().backlog);
+    }
   }
   // A node without memory can still be emptied by small pops.
   const bool has_small_reply = need.replied == 0 || parts_.reply.out().size() + need.replied <
@@ -245,6 +249,8 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
 bool CommandMemory::frees_replicas(DbIndex db) const {
   Runtime& runtime = parts_.runtime;
   if (runtime.replication() == nullptr) return true;
+  // A request that has yet to be routed needs memory only on this node.
+  if (parts_.caller.session() != nullptr && admission_ != nullptr) return parts_.storage.owns(db);
   return parts_.storage.owns(db) &&
          runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
 }

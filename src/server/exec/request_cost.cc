@@ -61,6 +61,15 @@ void add_element_writes(RequestCost& cost, const command::Command& command,
   ++cost.mutations;
 }
 
+// Returns true if the command can only remove from one key, and that key is absent. Earlier
+// commands, which store so many bytes, can't create it either.
+bool removes_from_absent_key(const command::Command& command, std::string_view key,
+                             store::Keyspace& keyspace, uint64_t stored_bytes) {
+  return !command.has(command::denyoom | command::movablekeys) && command.first_key == 1 &&
+         command.last_key == 1 && key.size() > stored_bytes &&
+         keyspace.find(keyspace.hashed(key)) == nullptr;
+}
+
 }  // namespace
 
 void RequestCost::add(const command::Command& command, std::span<const std::string_view> arguments,
@@ -76,8 +85,9 @@ void RequestCost::add(const command::Command& command, std::span<const std::stri
     return add_key_writes(*this, command, words, keyspace);
   }
   working += words.size() * kWorkingBytesPerWord;
-  if (writes)
-    add_element_writes(*this, command, group == Group::hyperloglog ? words.first(1) : words);
+  if (!writes) return;
+  if (keyspace != nullptr && removes_from_absent_key(command, words[0], *keyspace, stored)) return;
+  add_element_writes(*this, command, group == Group::hyperloglog ? words.first(1) : words);
 }
 
 MemoryNeed RequestCost::need(const Path& path) const {

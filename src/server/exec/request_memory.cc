@@ -101,10 +101,10 @@ bool RequestMemory::admit(const Planned& planned) {
     bytes = std::max(bytes, run_peak(planned));
   }
   if (bytes <= kAlwaysAdmitted) return true;
-  // The primary of a cache evicts for this copy, as it does for the later ones.
-  if (runtime_.partitions() == 1 && command.has(command::denyoom) &&
-      storage_.memory_limit().eviction_rule()) {
-    return make_room(session, command, planned.arguments, {.allocated = bytes}, nullptr);
+  // A cache evicts for this copy, from the partitions of which this node is the primary.
+  const uint32_t flags = transaction != nullptr ? transaction->flags_of_all : command.flags;
+  if ((flags & command::denyoom) != 0 && storage_.memory_limit().eviction_rule()) {
+    return make_room(session, command, planned.arguments, {.allocated = bytes}, transaction);
   }
   return take(session, command.full_name, bytes, "its request");
 }
