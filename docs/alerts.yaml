@@ -67,7 +67,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: a script is busy. Wait, or use `SCRIPT KILL`.
+            {{ $labels.instance }}: a script is busy. Wait, or use `SCRIPT KILL`, with `FORCE` if it has written.
       - alert: QuorisLogWriteFailing
         expr: >-
           quoris_condition{name="disk-failing"}
