@@ -68,9 +68,8 @@ bool Clients::admit(Stream& stream) {
   }
   if (!connections_.client_memory().has_room_for_connection()) {
     const std::string address = stream.peer_address();
-    connections_.storage().memory_incidents().report(MemoryAction::refused,
-                                                     ForwardedCaller(address, {}), {},
-                                                     "no memory is left for a new connection");
+    connections_.storage().memory_incidents().report(MemoryAction::refused, {.address = address},
+                                                     {}, "no memory is left for a new connection");
     return refuse(kNoMemoryForClient);
   }
   if (count_on_all_ports() >= static_cast<size_t>(values.maxclients)) guests_->displace_one();

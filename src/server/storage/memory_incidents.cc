@@ -21,7 +21,6 @@ void MemoryIncidents::report(MemoryAction action, const Caller& caller, std::str
 }
 
 MemoryIncidents::Client MemoryIncidents::client_of(const Caller& caller) const {
-  constexpr size_t kNameBytesMax = 128;
   return {.address = std::string(caller.address()),
           .name = std::string(caller.name().substr(0, kNameBytesMax)),
           .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax)),
@@ -48,8 +47,9 @@ void MemoryIncidents::report(MemoryAction action, const Client& client, std::str
                                 runtime_.env().clock.monotonic_ns())) {
     return;
   }
-  const std::string user =
-      client.is_forwarded ? "(forwarded)" : "user=" + quote_for_display(client.user);
+  const std::string user = client.is_forwarded && client.user.empty()
+                               ? "(forwarded)"
+                               : "user=" + quote_for_display(client.user);
   runtime_.log().write(LogLevel::warning,
                        "{} client addr={} name={} {} cmd={} to stay within memory-limit: {}{}",
                        labels.action, address, quote_for_display(client.name), user, command,

@@ -22,6 +22,8 @@ enum class MemoryAction : uint8_t { refused, disconnected };
 
 class MemoryIncidents {
  public:
+  static constexpr size_t kNameBytesMax = 128;
+
   struct Labels {
     std::string client;  // the host, without its port
     std::string user;
@@ -33,8 +35,8 @@ class MemoryIncidents {
 
   struct Client {
     std::string address;
-    std::string name;
-    std::string user;
+    std::string name = {};
+    std::string user = {};
     bool is_forwarded = false;  // only logged: the client's node knows the user, and counts it
   };
 

@@ -245,7 +245,9 @@ void SentinelPort::shed_to(uint64_t bytes) {
     if (memory_ <= bytes) return;
     const std::string address = client->stream.peer_address();
     node_.storage.memory_incidents().report(
-        MemoryAction::disconnected, ForwardedCaller(address, client->name), client->last_command,
+        MemoryAction::disconnected,
+        {.address = address, .name = client->name.substr(0, MemoryIncidents::kNameBytesMax)},
+        client->last_command,
         fmt::format("it holds {} of the sentinel port's {} bytes", client->memory, memory_));
     close(client->id);
   }
