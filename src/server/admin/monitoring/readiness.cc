@@ -58,10 +58,13 @@ std::string why_not_ok_to_stop(Modules& node) {
     if (is_going || !is_in_service(status)) status.state = member::DisplayState::down;
   }
   const std::string_view effect = effects_of_failures(view, shown.details)[self];
-  if (effect != kNothingStops) return fmt::format("without this node, {}", effect);
+  // The chart's stop hook gives up at these words, and at those for a missing majority.
+  const std::string_view remark =
+      map.replication_in_force < 3 ? "; the replication factor is below three" : "";
+  if (effect != kNothingStops) return fmt::format("without this node, {}{}", effect, remark);
   if (holdings[self].replica == 0 || !is_in_service(view.statuses[self])) return {};
   if (plan_state(map, shown).behind && shown.failures_tolerated > holders_going) return {};
-  return "too few replicas are known to be in sync";
+  return fmt::format("too few replicas are known to be in sync{}", remark);
 }
 
 }  // namespace quoris::server
