@@ -476,6 +476,11 @@ int run_verify(const tools::VerifyOptions& options, const ToolContext& context) 
 }
 
 int run_copy(const tools::copying::Options& options, const ToolContext& context) {
+  program::ClientEdge source(context.loop);
+  program::ClientEdge target(context.loop);
+  Status ready = source.prepare(options.source_arguments, uses_tls(options));
+  if (ready) ready = target.prepare(options.target_arguments, uses_tls(options));
+  if (!ready) return fail(ready.error(), kNotChecked);
   bool is_stopping = false;
   const auto signals = net::Signals::open(context.loop, [&is_stopping](int signal) {
     if (signal == SIGHUP) return;
@@ -485,8 +490,8 @@ int run_copy(const tools::copying::Options& options, const ToolContext& context)
     print_to(stdout)("finishing; a second signal aborts");
   });
   if (!signals) return fail(signals.error(), kNotChecked);
-  const Result<bool> is_good = tools::copying::run({.source = context.network.edge(options.source),
-                                                    .target = context.network.edge(options.target),
+  const Result<bool> is_good = tools::copying::run({.source = source.edge(options.source),
+                                                    .target = target.edge(options.target),
                                                     .is_stopping = [&] { return is_stopping; },
                                                     .print = print_to(stdout)},
                                                    options);

@@ -323,6 +323,28 @@ class Servers(CopyTest):
         self.assertEqual(call(self.target, "KEYS", "*"), [b"plain"])
 
 
+class Selections(CopyTest):
+    def test_one_application_moves_while_the_others_write(self):
+        source, target, flags = self.redis(), self.target, ("--db", "3", "--match", "shop:*")
+        write(source, "SET shop:0 1", "SELECT 3", "MSET shop:1 1 shop:2 1 blog:1 1")
+        write(target, "SET shop:1 own", "SELECT 3", "MSET shop:stale 1 wiki:1 1")
+        call(source, "FUNCTION", "LOAD", LIBRARY % "shared")
+        call(target, "FUNCTION", "LOAD", LIBRARY % "own")
+        self.copy(source, target, "--match", "shp:*", status=2, says="select no key")
+        self.copy(source, target, *flags, status=2, says="has 1 selected key already")
+        self.follow(source, target, *flags, "--overwrite")
+        write(source, "SET shop:1 other", "SELECT 3", "RENAME shop:2 blog:2", "SET shop:3 1")
+        write(target, "SELECT 3", "SET wiki:2 1")
+        self.tool.terminate()
+        self.repeat_until_it_ends(source, "INCR shop:0")
+        self.check_ends(0, "functions are not copied")
+        with target.client() as client:
+            self.assertEqual(client.call("MGET", "shop:0", "shop:1"), [None, b"own"])
+            self.assertEqual([each[1] for each in client.call("FUNCTION", "LIST")], [b"own"])
+            client.call("SELECT", 3)
+            self.assertCountEqual(client.call("KEYS", "*"), b"shop:1 shop:3 wiki:1 wiki:2".split())
+
+
 class Services(CopyTest):
     """Imitations: a Redis without the commands that managed services forbid."""
 
@@ -342,6 +364,23 @@ class Services(CopyTest):
         change(source)
         self.finish(source, target)
         self.assertNotIn("full comparison", self.said())
+
+    def test_each_side_has_its_own_ca_name_and_client_certificate(self):
+        servers, flags = [], []
+        for side in ("source", "target"):
+            certificates = Certificates()
+            self.addCleanup(certificates.remove)
+            certificates.make("server", by="ca", extensions=[f"subjectAltName=DNS:{side}.test"])
+            servers.append(self.server(TlsServer, certificates))
+            flags += [f"--{side}-sni={side}.test", *(
+                f"--{side}-{flag}={certificates.path(file)}" for flag, file in
+                (("cacert", "ca.crt"), ("cert", "server.crt"), ("key", "server.key")))]
+        seed(servers[0])
+        urls = [f"rediss://127.0.0.1:{server.tls_port}" for server in servers]
+        self.copy(*servers, *flags, status=2, says="--source-sni needs a rediss:// URL")
+        self.quoris("copy", *urls, *flags, "--source-insecure", "--target-sni=other.test",
+                    "--timeout=2", status=2, says="target: ")
+        self.quoris("copy", *urls, *flags, "--sni=other.test", says="equal, with 41 keys")
 
     def test_keyspace_events_replace_tracking(self):
         source = self.redis(*without(*FORBIDDEN, "CLIENT", "MEMORY"),
@@ -465,6 +504,20 @@ class Checks(CopyTest):
         said = self.copy(source, small, "--check", status=1)
         for warning in ("the target lacks XADD (2 calls)", "maxmemory-policy", "the source uses"):
             self.assertIn(f"WARNING: {warning}", said)
+
+    def test_check_compares_users_and_settings(self):
+        source = self.redis()
+        lines = ("CONFIG SET notify-keyspace-events Ex",
+                 "ACL SETUSER shop on >word ~shop:* &news +@all -@dangerous")
+        write(source, *lines)
+        said = self.copy(source, self.target, "--check", status=1, says="notify-keyspace-events is")
+        self.assertRegex(said, "WARNING: the user .shop. is missing")
+        write(self.target, *lines)
+        self.copy(source, self.target, "--check", says="no warnings")
+        service = self.redis(*without("CONFIG", "ACL", "CLIENT"))
+        said = self.copy(service, self.target, "--check", status=1)
+        for words in ("the source's settings", "the source's users", "--follow needs"):
+            self.assertIn(words, said)
 
     def test_a_password_in_the_environment_may_be_for_one_side(self):
         locked = self.server(start_quoris, "--requirepass", "word")

@@ -20,7 +20,9 @@ _quoris() {
   local -a found subcommand=()
   COMPREPLY=()
   case ${COMP_WORDS[1]-} in
-    backup | export | import | leave | restore | status | verify) subcommand=("${COMP_WORDS[1]}") ;;
+    backup | copy | export | import | leave | restore | status | verify)
+      subcommand=("${COMP_WORDS[1]}")
+      ;;
   esac
   case $word in
     -*)
@@ -31,7 +33,8 @@ _quoris() {
       if [[ $before == --* ]]; then
         words=$(_quoris_values "${before#--}")
       elif [ "$COMP_CWORD" -eq 1 ]; then
-        words="backup check check-config docs export import leave recover restore sim status verify"
+        words="backup check check-config copy docs export import leave recover restore sim"
+        words+=" status verify"
       elif [ "$before" = docs ]; then
         words="alerts commands conditions man settings"
       fi

@@ -72,6 +72,7 @@ TEST_CASE("arguments: an error names the command, the word, and the usage", "[to
   CHECK(outcome({"a", "b", "c"}) == "copy: \"c\" is not expected here\nusage: quoris copy A B");
   CHECK(outcome({"--partial"}).starts_with("copy: \"--partial\" is not expected here\n"));
   CHECK(outcome({"-match"}).starts_with("copy: \"-m\" is not expected here\n"));
+  CHECK_THAT(outcome({"-a", "word"}), Catch::Contains("use --password"));
   CHECK(outcome({""}).starts_with("copy: \"\" is not expected here\n"));
   CHECK(outcome({"--to"}).starts_with("copy: --to needs a value\n"));
   CHECK(outcome({"--to", "7001"}).starts_with("copy: an address must be"));

@@ -63,6 +63,9 @@ Status check_operands(const Arguments& arguments) {
         !arguments.syntax.takes_addresses && word.find("://") != std::string::npos;
     if (!word.empty() && !is_flag && !is_misplaced_url && i < arguments.syntax.operands_max)
       continue;
+    if (word == "-a" || word == "--pass") {
+      return arguments.error(word + " is not expected here; use --password or REDISCLI_AUTH");
+    }
     const bool is_short_flag = is_flag && word[1] != '-';
     std::string shown = word.substr(0, is_short_flag ? 2 : word.find_first_of("=: "));
     if (shown != word) shown += "...";

@@ -10,6 +10,7 @@
 #include "resp/refusals.h"
 #include "tools/common/replies.h"
 #include "tools/common/server_indexes.h"
+#include "tools/copy/configuration.h"
 #include "tools/copy/functions.h"
 
 namespace quoris::tools::copying {
@@ -36,6 +37,7 @@ std::string describe_side(Side& side) {
     parts.push_back(fmt::format("{} in database {}", counted(keys, "key"), raw(db)));
   }
   if (census.keys() == 0) parts.emplace_back("no keys");
+  if (!side.selection().is_all()) parts.push_back(fmt::format("{} selected", side.selected_keys()));
   return fmt::format("{}: {}", side.name(), join_strings(parts, ", "));
 }
 
@@ -67,6 +69,8 @@ class CompatibilityCheck {
     Status done = check_commands();
     if (done) done = check_modules();
     if (done) done = check_version();
+    if (done) done = check_settings();
+    if (done) done = check_users();
     if (!done) return done.error();
     check_memory();
     return !has_warned_;
@@ -142,10 +146,10 @@ class CompatibilityCheck {
     if (info_lines(source_.census().masters.front().info, "# Modules").empty()) {
       warn("could not ask which modules the source has");
     }
-    return check_indexes(offered.contains("search"));
+    return check_indexes(offered.contains("search") && source_.selection().has_indexes());
   }
 
-  Status check_indexes(bool target_has_search) {
+  Status check_indexes(bool are_copied) {
     LeftOut unsupported;
     const Result<IndexDefinitions> indexes = read_indexes(source_.site(), unsupported);
     if (!indexes) return source_.named(indexes.error());
@@ -156,7 +160,7 @@ class CompatibilityCheck {
           "the source doesn't report the aliases, EF_RUNTIME and EPSILON of its search indexes, so "
           "these are not copied");
     }
-    if (target_has_search) return ok();
+    if (are_copied) return ok();
     for (const auto& [name, schema] : indexes->catalog.indexes()) {
       warn(fmt::format("the search index {} is not copied", quote_for_display(name)));
     }
@@ -164,11 +168,60 @@ class CompatibilityCheck {
   }
 
   Status check_version() {
-    if (!target_.census().is_older_than(7, 0)) return ok();
     if (target_.census().is_older_than(6, 2)) warn("the target should be Redis 6.2 or later");
+    if (!source_.selection().is_all()) {
+      if (source_.census().sum("number_of_libraries") > 0) {
+        warn("with --db or --match, the source's functions are not copied");
+      }
+      return ok();
+    }
+    if (!target_.census().is_older_than(7, 0)) return ok();
     const Result<LibraryCode> libraries = read_functions(source_);
     if (!libraries) return libraries.error();
     if (!libraries->empty()) warn("the source's functions need Redis 7.0 at the target");
+    return ok();
+  }
+
+  // Redis 6 takes one name at a time.
+  Status read_settings(Side& side, ReportedSettings& settings) {
+    for (const std::string_view name : compared_settings()) {
+      resp::Value reply;
+      if (Status done = ask(side, {"CONFIG", "GET", name}, reply); !done) return done;
+      if (!resp::error_in(reply).empty()) break;
+      if (reply.items.size() == 2) settings[name] = reply.items[1].text;
+    }
+    if (!settings.contains("notify-keyspace-events")) {
+      warn(fmt::format("could not ask for the {}'s settings, such as notify-keyspace-events",
+                       side.name()));
+    }
+    return ok();
+  }
+
+  Status check_settings() {
+    ReportedSettings wanted;
+    ReportedSettings offered;
+    Status done = read_settings(source_, wanted);
+    if (done) done = read_settings(target_, offered);
+    if (!source_.selection().databases.empty()) wanted.erase("databases");
+    for (const std::string& line : compare_settings(wanted, offered)) warn(line);
+    return done;
+  }
+
+  Status check_users() {
+    std::vector<std::vector<std::string>> lists;
+    for (Side* side : {&source_, &target_}) {
+      resp::Value reply;
+      if (Status done = ask(*side, {"ACL", "LIST"}, reply); !done) return done;
+      if (reply.items.empty()) {
+        warn(fmt::format("could not ask for the {}'s users", side->name()));
+        return ok();
+      }
+      lists.emplace_back(reply.items.size());
+      std::ranges::transform(reply.items, lists.back().begin(), &resp::Value::text);
+    }
+    const UserDifferences found = compare_acl_lists(lists.front(), lists.back());
+    for (const std::string& line : found.warnings) warn(line);
+    for (const std::string& line : found.notes) print_(line);
     return ok();
   }
 
@@ -190,7 +243,7 @@ class CompatibilityCheck {
     if (used == 0 || capacity == 0) return warn("could not ask whether the data fits the target");
     const std::string text = fmt::format("the source uses {} MiB, and the target can hold {} MiB",
                                          used >> 20, capacity >> 20);
-    if (used > capacity) return warn(text);
+    if (used > capacity && source_.selection().is_all()) return warn(text);
     print_(text);
   }
 

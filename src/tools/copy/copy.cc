@@ -23,8 +23,12 @@ class CopyRun {
       : env_(environment),
         options_(options),
         progress_(env_.source.clock),
-        source_(Side::Role::source, env_.source, options.source.client, [this] { report(); }),
-        target_(Side::Role::target, env_.target, options.target.client, [this] { report(); }) {}
+        source_(Side::Role::source, env_.source, options.source.client, options.selection,
+                [this] { report(); }),
+        target_(Side::Role::target, env_.target, options.target.client, options.selection,
+                [this] { report(); }) {
+    if (!options.selection.databases.empty()) unswept_ = databases_ = options.selection.databases;
+  }
 
   Result<bool> run() {
     Status done = source_.open();
@@ -39,6 +43,7 @@ class CopyRun {
       env_.print(*fits ? "checked: no warnings" : "checked: see the warnings");
       return fits;
     }
+    first_census_ = source_.census();
     done = first_pass();
     if (done && options_.follows) done = follow();
     Result<bool> is_equal = done ? finish() : Result<bool>(done.error());
@@ -71,6 +76,11 @@ class CopyRun {
       if (done || done.error().code != Errc::unsupported) return done;
       reasons += "\n" + done.error().message;
     }
+    if (options_.only_checks && !is_required) {
+      env_.print(
+          "the source has no CLIENT TRACKING, so --follow needs keyspace events; test them with "
+          "--check --follow");
+    }
     if (!is_required) return ok();
     return Error{Errc::unsupported, "--follow needs CLIENT TRACKING or keyspace events" + reasons};
   }
@@ -87,7 +97,7 @@ class CopyRun {
       env_.print("WARNING: without these indexes the exit status will be 1; see --no-indexes");
     }
     // Otherwise the sweep copies only what differs.
-    if (done && target_.census().keys() == 0) {
+    if (done && target_.selected_keys() == 0) {
       done = scan(source_, std::set(databases_), [this](DbIndex db, Names& names) {
         scanned_ += names.size();
         return copier_.copy(db, names);
@@ -161,6 +171,9 @@ class CopyRun {
   }
 
   bool conclude() {
+    if (source_.census().has_evicted_since(first_census_)) {
+      env_.print("WARNING: the source has evicted keys during the copy, so both sides lack them");
+    }
     const std::vector<std::string> refused_indexes = indexes_.left_out();
     for (const std::string& line : refused_indexes) env_.print(line);
     const std::vector<std::string> unsupported = copier_.unsupported();
@@ -176,6 +189,8 @@ class CopyRun {
       env_.print(
           "NOT EQUAL: all keys and functions are equal, but not all search indexes. To do without "
           "those, run this again with --overwrite --no-indexes");
+    } else if (!options_.selection.is_all()) {
+      env_.print("verified: both sides are equal in the selected keys");
     } else {
       env_.print("verified: both sides are equal, with " + counted(source_.census().keys(), "key"));
     }
@@ -191,8 +206,8 @@ class CopyRun {
   Status poll() {
     for (Side* side : {&source_, &target_}) {
       Status done = side->poll();
-      for (const auto& database : side->census().databases()) {
-        if (done) done = add_database(*side, database.first);
+      for (const DbIndex db : side->selected_databases()) {
+        if (done) done = add_database(*side, db);
       }
       if (!done) return done;
       if (const std::string gap = side->take_gap(); !gap.empty()) require_sweep(databases_, gap);
@@ -222,7 +237,7 @@ class CopyRun {
         const Status visited = visit(db, names);
         return visited ? keep_up() : visited;
       };
-      if (Status done = side.keys().scan(db, visit_page, type); !done) return done;
+      if (Status done = side.scan(db, visit_page, type); !done) return done;
     }
     return ok();
   }
@@ -326,9 +341,11 @@ class CopyRun {
   }
 
   Status copy_definitions() {
-    const Result<std::vector<std::string>> found = repair_functions(source_, target_);
-    if (!found) return found.error();
-    for (const std::string& line : *found) note_difference(line);
+    if (options_.selection.is_all()) {
+      const Result<std::vector<std::string>> found = repair_functions(source_, target_);
+      if (!found) return found.error();
+      for (const std::string& line : *found) note_difference(line);
+    }
     if (!options_.copies_indexes) return ok();
     const Result<bool> has_differed = indexes_.repair();
     if (!has_differed) return has_differed.error();
@@ -366,7 +383,7 @@ class CopyRun {
     if (phase_ == Phase::copying || phase_ == Phase::comparing) {
       env_.print(fmt::format("{}: {} of about {}, {}",
                              phase_ == Phase::copying ? "copying" : "comparing", scanned_,
-                             counted(source_.census().keys(), "key"), backlog));
+                             counted(source_.selected_keys(), "key"), backlog));
     } else if (phase_ == Phase::finishing) {
       env_.print("finishing: " + backlog);
     } else if (phase_ == Phase::following && unswept_.empty()) {
@@ -404,6 +421,7 @@ class CopyRun {
   Side target_;
   IndexCopier indexes_{source_, target_, options_.overwrites};
   KeyCopier copier_{source_, target_};
+  Census first_census_;  // of the source
   Phase phase_ = Phase::checking;
   std::set<DbIndex> databases_{DbIndex{0}};  // all that either side has used
   std::set<DbIndex> unswept_{DbIndex{0}};

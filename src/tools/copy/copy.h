@@ -10,6 +10,10 @@ namespace quoris::tools::copying {
 struct Options {
   Endpoint source;
   Endpoint target;
+  // The command line as it applies to each side: --source-sni is the source's --sni.
+  Arguments source_arguments = {};
+  Arguments target_arguments = {};
+  KeySelection selection = {};
   bool follows = false;
   bool only_checks = false;
   bool overwrites = false;

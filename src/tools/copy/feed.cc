@@ -33,8 +33,10 @@ Status try_transaction(Client& master) {
   return ok();
 }
 
-Feed::Feed(const Client& master, Marks& marks)
-    : client_(master.edge(), feed_options(master), master.on_wait()), marks_(marks) {}
+Feed::Feed(const Client& master, const KeySelection& selection, Marks& marks)
+    : client_(master.edge(), feed_options(master), master.on_wait()),
+      selection_(selection),
+      marks_(marks) {}
 
 Status Feed::open(FeedKind kind) {
   Status done = client_.retry([this](Connection& connection) {
@@ -62,11 +64,15 @@ Status Feed::call(std::initializer_list<std::string_view> words) {
                fmt::format("{}: {}", join_strings(words, " "), error)};
 }
 
+void Feed::mark(std::string name) {
+  if (selection_.matches(name)) marks_.add(std::move(name));
+}
+
 void Feed::on_value(resp::Value& value) {
   std::vector<resp::Value>& items = value.items;
   if (items.size() == 2 && items[0].text == "invalidate") {
     has_flushed_ |= items[1].kind == resp::Value::Kind::null;
-    for (resp::Value& name : items[1].items) marks_.add(std::move(name.text));
+    for (resp::Value& name : items[1].items) mark(std::move(name.text));
   } else if (items.size() == 4 && items[0].text == "pmessage") {
     on_event(items[2].text, std::move(items[3].text));
   } else if (items.empty() || items[0].text != "message") {
@@ -81,7 +87,7 @@ void Feed::on_event(std::string_view channel, std::string message) {
   if (key == probe_key_) {
     awaited_events_.erase(event);
   } else if (event != "keymiss") {  // our own reads would mark a missing key forever
-    marks_.add(std::move(key));
+    mark(std::move(key));
   }
 }
 

@@ -13,6 +13,7 @@
 
 #include "tools/common/client.h"
 #include "tools/copy/marks.h"
+#include "tools/keys/source_key.h"
 
 namespace quoris::tools::copying {
 
@@ -23,8 +24,8 @@ enum class FeedKind : uint8_t { none, tracking, events };
 
 class Feed {
  public:
-  // `marks` outlives this.
-  Feed(const Client& master, Marks& marks);
+  // Marks the names that match `selection`. Both outlive this.
+  Feed(const Client& master, const KeySelection& selection, Marks& marks);
 
   [[nodiscard]] Status open(FeedKind kind);
 
@@ -41,11 +42,13 @@ class Feed {
 
  private:
   [[nodiscard]] Status call(std::initializer_list<std::string_view> words);
+  void mark(std::string name);
   void on_value(resp::Value& value);
   void on_event(std::string_view channel, std::string message);
 
   Client client_;
   Connection* connection_ = nullptr;
+  const KeySelection& selection_;
   Marks& marks_;
   std::optional<resp::Value> reply_;
   bool has_flushed_ = false;

@@ -68,7 +68,19 @@ Status check_permissions(Side& side, bool writes) {
   }));
 }
 
+Status check_selected_keys(const Side& source, const Side& target, bool overwrites) {
+  if (source.selected_keys() == 0) {
+    return Error{Errc::invalid_argument, "--db and --match select no key of the source"};
+  }
+  if (overwrites || target.selected_keys() == 0) return ok();
+  return Error{Errc::already_exists,
+               fmt::format("the target has {} already. --overwrite replaces them, and deletes "
+                           "those that the source lacks",
+                           counted(target.selected_keys(), "selected key"))};
+}
+
 Status check_nothing_is_lost(Side& source, Side& target, bool overwrites) {
+  if (!source.selection().is_all()) return check_selected_keys(source, target, overwrites);
   const uint64_t keys = target.census().keys();
   if (keys > 0 && source.census().keys() == 0) {
     return Error{Errc::already_exists,
@@ -102,12 +114,14 @@ Status check_nobody_writes(Side& target) {
   Names changed = target.marks().take();
   changed.resize(std::min(changed.size(), kKeysAskedMax));
   const std::string changes = "rdb_changes_since_last_save";
-  bool is_written = is_tracked ? !changed.empty() && before.keys() == 0
+  // Tracking doesn't name a key's database.
+  const bool was_empty = target.selection().databases.empty() && before.keys() == 0;
+  bool is_written = is_tracked ? !changed.empty() && was_empty
                                : target.census().sum(changes) > before.sum(changes);
   // Expiry marks keys too, but those are gone.
-  for (const auto& database : target.census().databases()) {
+  for (const DbIndex db : target.selected_databases()) {
     Names gone = changed;
-    done = target.keys().select(database.first);
+    done = target.keys().select(db);
     if (done) done = target.keys().keep_missing(gone);
     if (!done) return target.named(done);
     is_written |= gone.size() < changed.size();
@@ -123,15 +137,16 @@ Status check_database(Side& side, DbIndex db) {
   const Status selected = side.site().select(db);
   if (selected) return ok();
   return Error{selected.error().code,
-               fmt::format("database {} has keys, but the {} can't select it: {}", raw(db),
+               fmt::format("database {} {}, but the {} can't select it: {}", raw(db),
+                           side.selection().databases.empty() ? "has keys" : "is named by --db",
                            side.name(), selected.error().message)};
 }
 
 Status check_preconditions(Side& source, Side& target, bool overwrites) {
   Status done = check_sites_differ(source, target);
-  for (const auto& database : source.census().databases()) {
-    if (done) done = check_database(source, database.first);
-    if (done) done = check_database(target, database.first);
+  for (const DbIndex db : source.selected_databases()) {
+    if (done) done = check_database(source, db);
+    if (done) done = check_database(target, db);
   }
   if (done) done = check_clocks(source, target);
   if (done) done = check_permissions(source, false);

@@ -13,8 +13,9 @@
 namespace quoris::tools::copying {
 
 Side::Side(Role role, const Client::Edge& edge, const Client::Options& options,
-           std::function<void()> on_wait)
+           KeySelection selection, std::function<void()> on_wait)
     : role_(role),
+      selection_(std::move(selection)),
       entry_(edge, options, std::move(on_wait)),
       marks_(role == Role::source ? Marks::kBytesMax : Marks::kBytesMax / 2),
       began_us_(edge.clock.wall_us()) {}
@@ -29,8 +30,43 @@ std::string Side::probe_key(uint64_t number) const {
 }
 
 Status Side::open() {
-  const Status connected = named(connect());
-  return connected ? poll() : connected;
+  Status done = named(connect());
+  if (done) done = poll();
+  if (selection_.patterns.empty()) return done;
+  const auto count = [this](const Names& names) {
+    matching_keys_ += names.size();
+    return ok();
+  };
+  for (const DbIndex db : selected_databases()) {
+    if (done) done = named(scan(db, count));
+  }
+  // A disturbed scan may have missed the keys that only --overwrite may replace.
+  if (done && site_.disturbances() != disturbances_) {
+    return named(Error{Errc::io, "it failed a request while keys were counted; try again"});
+  }
+  return done ? named(keys_.select(DbIndex{0})) : done;
+}
+
+Status Side::scan(DbIndex db, const ServerKeys::PageVisitor& visit, std::string_view type) {
+  const auto visit_matching = [&](Names& names) {
+    std::erase_if(names, [this](const std::string& key) { return !selection_.matches(key); });
+    return visit(names);
+  };
+  return keys_.scan(db, visit_matching, type);
+}
+
+std::set<DbIndex> Side::selected_databases() const {
+  if (!selection_.databases.empty()) return selection_.databases;
+  std::set<DbIndex> used;
+  for (const auto& database : census_.databases()) used.insert(database.first);
+  return used;
+}
+
+uint64_t Side::selected_keys() const {
+  if (!selection_.patterns.empty()) return matching_keys_;
+  uint64_t total = 0;
+  for (const auto& [db, count] : census_.databases()) total += selection_.has(db) ? count : 0;
+  return total;
 }
 
 Status Side::connect() {
@@ -202,7 +238,7 @@ Status Side::sync_feeds() {
   // After a failure, the same name may lead to another server than the feed's.
   if (site_.disturbances() != disturbances_ && !site_.is_redis_cluster()) feeds_.clear();
   for (Client* master : masters) {
-    const auto [at, is_new] = feeds_.try_emplace(master, *master, marks_);
+    const auto [at, is_new] = feeds_.try_emplace(master, *master, selection_, marks_);
     Feed& feed = at->second;
     if (is_new) gap_ = "has lost the connection that reports changes";
     Status done = is_new ? feed.open(feed_kind_) : ok();

@@ -1,6 +1,6 @@
 // Side: the source or the target of a copy, with a feed from each of its masters.
 //
-// Invariant: unless is_blind(), each key that has changed between listen() and the last poll() was
+// Invariant: unless is_blind(), each selected key that has changed between listen() and the last poll() was
 // marked, or take_gap() has a reason. The exceptions are the consumer groups and IDs of streams,
 // and take_padding().
 #pragma once
@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,11 +23,21 @@ class Side {
  public:
   enum class Role : uint8_t { source, target };
 
-  Side(Role role, const Client::Edge& edge, const Client::Options& options,
+  Side(Role role, const Client::Edge& edge, const Client::Options& options, KeySelection selection,
        std::function<void()> on_wait);
 
   // Finds the masters, and takes the first census. Refuses a replica or a standby.
   [[nodiscard]] Status open();
+
+  // Like ServerKeys::scan(), for the keys that match the selection.
+  [[nodiscard]] Status scan(DbIndex db, const ServerKeys::PageVisitor& visit,
+                            std::string_view type = {});
+
+  // Returns the databases that the selection names, or else those that have keys.
+  [[nodiscard]] std::set<DbIndex> selected_databases() const;
+
+  // With patterns, this is the number that open() has found.
+  [[nodiscard]] uint64_t selected_keys() const;
 
   // Replaces the feeds. Errc::unsupported: the side lacks that kind, and now has none.
   [[nodiscard]] Status listen(FeedKind kind);
@@ -66,6 +77,8 @@ class Side {
 
   [[nodiscard]] const Client::Edge& edge() const { return entry_.edge(); }
 
+  [[nodiscard]] const KeySelection& selection() const { return selection_; }
+
   [[nodiscard]] Site& site() { return site_; }
 
   [[nodiscard]] ServerKeys& keys() { return keys_; }
@@ -85,6 +98,8 @@ class Side {
   [[nodiscard]] Status probe_events(Client& master, Feed& feed);
 
   Role role_;
+  KeySelection selection_;
+  uint64_t matching_keys_ = 0;
   Client entry_;
   Site site_{entry_};
   ServerKeys keys_{site_, /*tries_mget=*/true};
