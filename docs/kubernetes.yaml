@@ -22,6 +22,13 @@ data:
     set -e
     cd "$QUORIS_DATA_DIR"
 
+    # The server only warns of a misspelt variable, but refuses such a flag.
+    # A secret's file has no flag.
+    for name in $CHECKED_SETTINGS; do
+      variable=QUORIS_$(tr a-z- A-Z_ <<<"$name")
+      if [[ $name != *-file ]]; then quoris check-config "--$name=${!variable}" >/dev/null; fi
+    done
+
     # Moves the files of a former member below former/, so that the pod joins as a new node.
     # The marker goes last: an interrupted move continues at the next start.
     set_aside() {
@@ -57,7 +64,8 @@ data:
     await_recovery() {
       local status=0 report id
       # shellcheck disable=SC2086 # TLS_FLAGS is a list of words
-      report=$(REDISCLI_AUTH=$QUORIS_REQUIREPASS quoris status "$1:6379" $TLS_FLAGS) || status=$?
+      report=$(REDISCLI_AUTH=${REDISCLI_AUTH-$QUORIS_REQUIREPASS} \
+        quoris status "$1:6379" ${LOGIN_USER:+--user "$LOGIN_USER"} $TLS_FLAGS) || status=$?
       echo "$report"
       id=$(sed -n 's/^cluster id: //p' <<<"$report")
       if [ "$status" -gt 1 ] || [ -z "$id" ] || [ "$id" = "$2" ]; then
@@ -93,6 +101,37 @@ data:
     fi
     echo "$POD_UID" >last-pod || true # a full volume must not prevent the start
     exec quoris
+  stop: |
+    #!/bin/bash
+    # stop SECONDS: waits so long for the cluster to be able to spare this node. A rollout deletes a
+    # pod even while another one is down, and ignores the disruption budget.
+    read -r host _ <<<"$QUORIS_BIND"
+    case $host in '' | *'*') host=127.0.0.1 ;; esac
+
+    ask() {
+      printf 'GET /health/ok-to-stop HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |
+        if [ "$QUORIS_TLS_HTTP" = yes ]; then
+          timeout 3 openssl s_client -quiet -connect "[$host]:$QUORIS_HTTP_PORT"
+        else
+          { cat >&3 && timeout 3 cat <&3; } 3<>"/dev/tcp/$host/$QUORIS_HTTP_PORT"
+        fi
+    }
+
+    # Kubernetes removes the pod from the Service meanwhile.
+    sleep 5
+    needed_at=$SECONDS
+    while ((SECONDS < $1)); do
+      case $(ask 2>/dev/null) in
+        'HTTP/1.1 200'* | *'replication factor is below three'*) exit 0 ;;
+        # An election or a long command looks like this too, but not for long.
+        '' | *'cannot reach a majority'*) ((SECONDS - needed_at < 10)) || exit 0 ;;
+        *) needed_at=$SECONDS ;;
+      esac
+      sleep 1
+    done
+    # This becomes the event FailedPreStopHook.
+    echo "The cluster still needs this node, but its grace period is running out." >&2
+    exit 1
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -109,7 +148,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: quoris
-  labels: {app: quoris}
+  labels: {"app":"quoris"}
 spec:
   selector: {app: quoris}
   ports:
@@ -121,7 +160,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: quoris-nodes
-  labels: {app: quoris}
+  labels: {"app":"quoris"}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -147,7 +186,7 @@ spec:
     matchLabels: {app: quoris}
   template:
     metadata:
-      labels: {app: quoris}
+      labels: {"app":"quoris"}
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
@@ -210,11 +249,11 @@ spec:
             - {name: slots, containerPort: 6479}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
-          # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the
-          # node fails its readiness check for 7 s, for load balancers that check pods directly.
+          # The hook leaves 120 s of the grace period to the stop. That begins with the node
+          # failing its readiness check for 7 s, for load balancers that check pods directly.
           lifecycle:
             preStop:
-              exec: {command: [sleep, "5"]}
+              exec: {command: [bash, /etc/quoris-start/stop, "180"]}
           livenessProbe:
             httpGet: {path: /health/live, port: http, scheme: HTTP}
             periodSeconds: 10
@@ -252,7 +291,7 @@ spec:
       backoffLimit: 3
       template:
         metadata:
-          labels: {app: quoris-backup}
+          labels: {"app":"quoris-backup"}
         spec:
           restartPolicy: Never
           enableServiceLinks: false
@@ -274,16 +313,31 @@ spec:
                 - bash
                 - -ec
                 - |
-                  # A backup gets its name once it is verified. The newest 7 are kept.
+                  # A backup gets its name once it is verified. The newest 7 are kept, or as many as fit.
+                  keep_newest() { printf '%s\n' backup-* | head -n "-$1" | xargs -r rm -rv; }
                   rm -rf incomplete
-                  quoris backup --from "$SOURCE" $TLS_FLAGS incomplete
+                  keep_newest 7
+                  until said=$(quoris backup --from "$SOURCE" ${LOGIN_USER:+--user "$LOGIN_USER"} $TLS_FLAGS incomplete 2>&1); do
+                    echo "$said" >&2
+                    rm -rf incomplete
+                    kept=(backup-*)
+                    [[ ${said,,} =~ 'no space left'|'quota exceeded' && ${#kept[@]} -gt 1 ]] || exit 1
+                    keep_newest $((${#kept[@]} - 1))
+                  done
+                  echo "$said"
                   quoris check incomplete
                   mv -T incomplete "backup-$(date -u +%Y%m%dT%H%M%SZ)"
-                  printf '%s\n' backup-* | head -n -7 | xargs -r rm -r
+                  keep_newest 7
               env:
                 - {name: SOURCE, value: "quoris:6379"}
                 - name: REDISCLI_AUTH
                   valueFrom: {secretKeyRef: {name: "quoris", key: "password"}}
+              resources:
+                limits:
+                  memory: 1Gi
+                requests:
+                  cpu: 100m
+                  memory: 128Mi
               workingDir: /backups
               volumeMounts:
                 - {name: backups, mountPath: /backups}

@@ -1,11 +1,20 @@
-# docs/kubernetes.md explains how to use the chart. Resources are named after the release.
+# docs/kubernetes.md explains how to use the chart.
+
+# Objects are named after the release. Choose another name at installation only: volumes have it too.
+nameOverride: "" # gives RELEASE-nameOverride
+fullnameOverride: ""
+enabled: true # only for the `condition` of a parent chart
+# The chart reads `imagePullSecrets`, and `imageRegistry` unless the repository names a registry.
+global: {}
 
 image:
   repository: quoris
   tag: "" # empty: the chart's version
+  pullPolicy: ""
   pullSecrets: [] # names of Secrets
 
 # The number of pods. Without sharding, three hold the data and the others are spares.
+# 1 is for development, and 2 is refused.
 nodes: 3
 # The number of pods before this upgrade. Needed to scale down where Helm can't look it up.
 previousNodes: 0
@@ -26,6 +35,7 @@ sharding:
 cpu: "1" # each pod's request
 memory: 4Gi # each pod's request and limit
 maxmemory: 75% # the share of that for data
+resources: {} # replaces `cpu` and `memory`, and needs limits.memory
 
 # Kubernetes doesn't let an upgrade change these. To grow a volume, edit its claim.
 storage:
@@ -37,14 +47,56 @@ zones:
   primary: "" # the zone in which primaries are preferred
 nodeSelector: {}
 tolerations: []
-podAnnotations: {}
+affinity: {} # jobs get only its nodeAffinity
+priorityClassName: ""
+
+commonLabels: {} # of all objects and pods, but not of the data volumes; `app` is reserved
+podLabels: {}
+podAnnotations: {} # of the nodes
+
+# These replace the chart's contexts, which meet the `restricted` standard as user 6379.
+podSecurityContext: {}
+securityContext: {}
+
+serviceAccount:
+  create: false
+  name: "" # empty: the objects' name with `create`, or else the namespace's default
+  annotations: {}
+
+# A deleted pod waits for all but 120 s of this, while the cluster can't spare it.
+terminationGracePeriodSeconds: 300
+
+# For the nodes, in Kubernetes's syntax.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# The Service for clients. Outside Kubernetes, only clients that take one address can use it.
+service:
+  type: "" # ClusterIP, NodePort or LoadBalancer
+  labels: {}
+  annotations: {}
+  nodePort: 0 # of port 6379
+  externalTrafficPolicy: ""
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  sessionAffinity: ""
+  trafficDistribution: ""
+
+# Admits only the nodes to the cluster port. Each list is a rule's `from`; empty: this namespace.
+networkPolicy:
+  enabled: false
+  clients: [] # applications and standbys
+  httpClients: [] # Prometheus and the console
 
 auth:
-  existingSecret: "" # empty: the release's name
+  existingSecret: "" # empty: the objects' name
   passwordKey: password
   clusterSecretKey: cluster-secret
+  alternateClusterSecretKey: "" # while that secret changes
 
-# A Secret with an ACL file. Leave `default` out: the chart's jobs log in as that user.
+# A Secret with an ACL file. If it names `default`, give jobs and monitoring their own users.
 users:
   existingSecret: ""
   key: users.acl
@@ -64,15 +116,31 @@ monitoring:
   interval: 15s
   existingSecret: "" # with `username` and `password`; empty: the default user
 
+# The pods that back up, restore and scale down.
+jobs:
+  existingSecret: "" # with `username` and `password`; empty: the default user
+  resources: {} # empty: requests of 100m and 128Mi, and a limit of 1Gi
+  podAnnotations: {}
+
 backup:
   mode: nightly # nightly, continuous or none
   schedule: 0 3 * * * # nightly
   keep: 7 # nightly
+  maxAgeHours: 26 # nightly: an alert fires if the last backup is older
+  bindVolume: true # nightly: a Job mounts a new volume at once, which `--wait` needs
+  existingSecret: "" # with `username` and `password`; empty: the user of `jobs`
   retention: 1d # continuous
   newSource: "" # continuous: the id of a recovered or recreated cluster that may continue the backup
   storage:
     size: 20Gi
     className: ""
+
+# Prepares a restore, which `kubectl create job` starts.
+restore:
+  from: "" # a nightly backup's directory, `latest` of those, or `current` for the continuous one
+  flags: [] # of `quoris restore`
+  claim: "" # empty: this release's backup volume
+  resources: {} # empty: a node's
 
 # Makes a new cluster the standby of another one.
 standby:

@@ -3,31 +3,47 @@
 import json
 import os
 import pathlib
+import re
+import shutil
 import subprocess
+import tempfile
 import unittest
 
 import yaml
 
 from support.harness import QUORIS, ROOT, quoris_is_oracle
-from support.kubernetes_example import CHART, HELM, NAMESPACE, fields_of, variables_of
+from support.kubernetes_example import (CHART, HELM, NAMESPACE, fields_of, unpack_chart_0_5_0,
+                                        variables_of)
+from support.metrics import promtool
 
 
-def template(values):
-    return subprocess.run([HELM, "template", "db", CHART, "--namespace", NAMESPACE, "-f", "-"],
+def template(values, chart=CHART):
+    return subprocess.run([HELM, "template", "db", chart, "--namespace", NAMESPACE, "-f", "-"],
                           input=json.dumps(values), capture_output=True, text=True)
 
 
+def pod_of(part):
+    return part.get("spec", {}).get("jobTemplate", part).get("spec", {}).get("template")
+
+
 def container_of(workload):
-    return workload["spec"]["template"]["spec"]["containers"][0]
+    return pod_of(workload)["spec"]["containers"][0]
 
 
 @unittest.skipIf(quoris_is_oracle(), "the chart is about Quoris")
 @unittest.skipUnless(os.path.exists(HELM), "no helm: run scripts/peers helm")
 class Rendered(unittest.TestCase):
-    def render(self, **values):
-        done = template(values)
+    def objects(self, values, chart=CHART):
+        done = template(values, chart)
         self.assertEqual(done.returncode, 0, done.stderr)
-        return {part["kind"]: part for part in yaml.safe_load_all(done.stdout)}
+        return {(part["kind"], part["metadata"]["name"]): part
+                for part in yaml.safe_load_all(done.stdout)}
+
+    def render(self, **values):
+        return {kind: part for (kind, _), part in self.objects(values).items()}
+
+    def folder(self):
+        return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def test_the_example_is_the_chart_without_the_sentinel_port(self):
         rendered = subprocess.check_output(os.path.join(ROOT, "scripts/render-chart"), text=True)
@@ -39,14 +55,15 @@ class Rendered(unittest.TestCase):
 
     def test_the_server_accepts_the_settings(self):
         parts = self.render(zones={"primary": "a"}, standby={"host": "far", "user": "site"},
-                            settings={"appendonly": False, "repl-backlog-size": 100_000_000})
+                            settings={"appendonly": False, "repl-backlog-size": 100_000_000,
+                                      "bf-error-rate": 0.001})
         variables = variables_of(container_of(parts["StatefulSet"]), fields_of("db-0", "uid"))
         done = subprocess.run([QUORIS, "check-config", "-"], input="", env=variables,
                               capture_output=True, text=True)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         for line in ("auto-split no", "appendonly no", "repl-backlog-size 100000000",
                      "primary-rack a", "replicaof far 6379", "masteruser site",
-                     "sentinel-port 26379", "cluster-client-mode single"):
+                     "sentinel-port 26379", "cluster-client-mode single", "bf-error-rate 0.001"):
             self.assertIn(line, done.stdout.replace('"', "").splitlines())
 
     def test_the_sentinel_port_gets_tls_and_its_password_in_any_client_mode(self):
@@ -63,6 +80,8 @@ class Rendered(unittest.TestCase):
         for values, named in (
                 ({"nodes": 2}, "nodes"), ({"replicas": 5}, "replicas"),
                 ({"memory": "4gb"}, "memory"), ({"backup": {"mode": "daily"}}, "mode"),
+                ({"podLabels": {"app": "shop"}}, "app"),
+                ({"resources": {"requests": {"cpu": 1}}}, "resources.limits.memory"),
                 ({"sharding": {"slotsPort": True}}, "sharding.enabled"),
                 ({"tls": {"requireClientCertificates": True}}, "tls.existingSecret"),
                 ({"settings": {"auto-split": True}}, "settings.auto-split"),
@@ -87,7 +106,7 @@ class Rendered(unittest.TestCase):
         self.assertIn(f" --new-source {'b' * 40} ", str(container_of(parts["Deployment"])))
 
     def test_only_surplus_nodes_leave(self):
-        self.assertNotIn("Job", self.render(nodes=5, previousNodes=3))
+        self.assertNotIn(("Job", "db-scale-down"), self.objects({"nodes": 5, "previousNodes": 3}))
         script = container_of(self.render(previousNodes=5)["Job"])["command"][-1]
         self.assertEqual([word for word in script.split() if "db-" in word], ["db-4", "db-3"])
         self.assertIn("--ignore-missing", script, "the Job may run twice")
@@ -97,7 +116,107 @@ class Rendered(unittest.TestCase):
         endpoint = parts["ServiceMonitor"]["spec"]["endpoints"][0]
         self.assertEqual(endpoint["scheme"], "https")
         job = endpoint["relabelings"][0]["replacement"]
+        groups = parts["PrometheusRule"]["spec"]["groups"][:-1]
+        for rule in (rule for group in groups for rule in group["rules"]):
+            self.assertNotRegex(rule["expr"], rf'\b(up|quoris_\w+|redis_\w+)\b(?!{{job="{job}")')
+            rule["expr"] = re.sub(rf'{{job="{job}"}}|job="{job}",', "", rule["expr"])
         alerts = pathlib.Path(ROOT, "docs/alerts.yaml").read_text()
-        self.assertIn('job="quoris"', alerts)
-        self.assertEqual(parts["PrometheusRule"]["spec"],
-                         yaml.safe_load(alerts.replace('job="quoris"', f'job="{job}"')))
+        self.assertEqual(groups, yaml.safe_load(alerts.replace('{job="quoris"}', ""))["groups"])
+
+    @unittest.skipUnless(promtool(), "no promtool: run scripts/peers promtool")
+    def test_an_alert_fires_when_backups_stop(self):
+        created, succeeded = (f'kube_cronjob_{name}{{namespace="{NAMESPACE}",cronjob="db-backup"}}'
+                              for name in ("created", "status_last_successful_time"))
+        backup, standby = (f'quoris_follower_lag_bytes{{job="{NAMESPACE}/db",follower="a:{port}"}}'
+                           for port in (0, 6379))
+        new, old, folder = "0+0x40", "-100000+0x40", self.folder()
+        for mode, scenarios in (
+                ("nightly", [({created: new}, 0), ({created: old, succeeded: new}, 0),
+                             ({created: old}, 1), ({created: old, succeeded: old}, 1)]),
+                ("continuous", [({backup: new}, 0), ({standby: new}, 1),
+                                ({backup: " ".join(["0 stale _ _"] * 10)}, 1)])):
+            parts = self.render(monitoring={"enabled": True}, backup={"mode": mode})
+            (folder / "rules").write_text(json.dumps(parts["PrometheusRule"]["spec"]))
+            (folder / "tests").write_text(json.dumps({"rule_files": ["rules"], "tests": [{
+                "interval": "1m",
+                "input_series": [{"series": name, "values": given[name]} for name in given],
+                "promql_expr_test": [{
+                    "expr": 'count(ALERTS{alertstate="firing"}) or vector(0)', "eval_time": "30m",
+                    "exp_samples": [{"labels": "{}", "value": firing}]}]
+            } for given, firing in scenarios]}))
+            done = subprocess.run([promtool(), "test", "rules", folder / "tests"],
+                                  capture_output=True, text=True)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_the_values_of_0_5_0_change_nothing_that_identifies_the_cluster(self):
+        older = unpack_chart_0_5_0(self.folder())
+        # With --reuse-values, Helm takes the older chart's defaults.
+        reusing = shutil.copytree(CHART, self.folder() / "chart")
+        shutil.copy(f"{older}/values.yaml", reusing)
+        for values in ({}, {"backup": {"mode": "continuous"}, "monitoring": {"enabled": True},
+                            "previousNodes": 4, "global": {"storageClass": "other"}}):
+            before, after = self.objects(values, older), self.objects(values)
+            self.assertEqual(self.objects(values, reusing), after)
+            for key, part in before.items():
+                for field in ("selector", "serviceName", "volumeClaimTemplates", "resources",
+                              "storageClassName", "podManagementPolicy"):
+                    self.assertEqual(after[key].get("spec", {}).get(field),
+                                     part.get("spec", {}).get(field), key)
+            self.assertEqual(container_of(after["StatefulSet", "db"])["env"],
+                             container_of(before["StatefulSet", "db"])["env"])
+
+    def test_a_copy_works_as_a_dependency_and_all_pods_get_the_common_values(self):
+        parent = self.folder()
+        shutil.copytree(CHART, parent / "charts/quoris", symlinks=False)
+        (parent / "Chart.yaml").write_text(json.dumps({
+            "apiVersion": "v2", "name": "shop", "version": "1.0.0",
+            "dependencies": [{"name": "quoris", "version": "*", "condition": "quoris.enabled"}]}))
+        parts = self.objects({
+            "global": {"imageRegistry": "mirror.test", "imagePullSecrets": ["a", {"name": "b"}]},
+            "quoris": {
+                "enabled": True, "fullnameOverride": "cache", "commonLabels": {"team": "shop"},
+                "previousNodes": 4, "restore": {"from": "latest"}, "monitoring": {"enabled": True},
+                "networkPolicy": {"enabled": True}, "serviceAccount": {"create": True},
+                "jobs": {"existingSecret": "ops"}, "priorityClassName": "high",
+                "podSecurityContext": {"runAsUser": 7},
+                "resources": {"limits": {"cpu": 2, "memory": "2Gi"}}}}, parent)
+        self.assertNotRegex(json.dumps(list(parts.values())), r"\bdb\b")
+        for part in parts.values():
+            self.assertEqual(part["metadata"]["labels"]["team"], "shop")
+        for part in filter(pod_of, parts.values()):
+            spec, container = pod_of(part)["spec"], container_of(part)
+            self.assertEqual(spec["imagePullSecrets"], [{"name": "a"}, {"name": "b"}])
+            self.assertEqual(spec["securityContext"], {"runAsUser": 7})
+            self.assertEqual(spec["priorityClassName"], "high")
+            self.assertRegex(container["image"], "^mirror.test/quoris:")
+            self.assertCountEqual(container["resources"]["limits"], ["cpu", "memory"])
+            variables = variables_of(container, fields_of("pod", "uid"), lambda name, key: name)
+            self.assertEqual((variables["LOGIN_USER"], variables["REDISCLI_AUTH"]), ("ops", "ops"))
+            self.assertIn(repr(pod_of(part)["metadata"]["labels"]["app"]),
+                          str(parts["NetworkPolicy", "cache"]["spec"]["ingress"]))
+
+    def test_the_nodes_and_the_service_get_their_own_values(self):
+        variable, mount = {"name": "TZ", "value": "UTC"}, {"name": "more", "mountPath": "/more"}
+        volume, affinity = {"name": "more", "emptyDir": {}}, {"podAntiAffinity": {}}
+        parts = self.objects({
+            "nameOverride": "kv", "extraEnv": [variable], "extraVolumes": [volume],
+            "extraVolumeMounts": [mount], "affinity": affinity,
+            "terminationGracePeriodSeconds": 900, "auth": {"alternateClusterSecretKey": "next"},
+            "service": {"type": "NodePort", "nodePort": 30000}})
+        spec = pod_of(parts["StatefulSet", "db-kv"])["spec"]
+        container, service = spec["containers"][0], parts["Service", "db-kv"]["spec"]
+        self.assertEqual((spec["volumes"][-1], spec["affinity"]), (volume, affinity))
+        self.assertEqual((container["env"][-1], container["volumeMounts"][-1]), (variable, mount))
+        self.assertEqual(container["lifecycle"]["preStop"]["exec"]["command"][-1], "780")
+        variables = variables_of(container, fields_of("pod", "uid"), lambda name, key: key)
+        self.assertEqual(variables["QUORIS_CLUSTER_SECRET_ALTERNATE"], "next")
+        self.assertEqual((service["type"], service["ports"][0]["nodePort"]), ("NodePort", 30000))
+
+    def test_no_node_leaves_if_neither_the_kubelet_nor_dns_knows_the_service(self):
+        job = self.render(previousNodes=4)["Job"]
+        self.assertTrue(pod_of(job)["spec"]["enableServiceLinks"])
+        *shell, script = container_of(job)["command"]
+        for link, resolves, status in (("", "false", 0), ("", "true", 7), ("set", "false", 7)):
+            stubs = f"DB_SERVICE_HOST={link}; getent() {{ {resolves}; }}; quoris() {{ exit 7; }}\n"
+            done = subprocess.run([*shell, stubs + script], capture_output=True)
+            self.assertEqual(done.returncode, status)

@@ -4,15 +4,17 @@ import os
 import re
 import shutil
 import subprocess
+import time
 import unittest
 
 from support.control_plane import PROGRAMS, ControlPlane
 from support.harness import PEERS, QUORIS, ROOT, quoris_is_oracle, wait_until
 from support.kubelet import Kubelet
-from support.kubernetes_example import CHART, NAMESPACE, Example
+from support.kubernetes_example import CHART, NAMESPACE, Example, unpack_chart_0_5_0
 
 OLDER_COMMIT = "5f05dd53"
 IMAGES = {Example().container["image"]: QUORIS,
+          "quoris:0.5.0": os.path.join(ROOT, "build/older/quoris-0.5.0"),
           "quoris:0.4.0": os.path.join(ROOT, "build/older/quoris-0.4.0")}
 KEYS = [f"key:{number}" for number in range(200)]
 
@@ -77,6 +79,59 @@ class Installed(unittest.TestCase):
 
     def restart_all_pods(self):
         self.plane.kubectl("delete", "pods", "--selector", "app=quoris")
+
+    def run_job(self, name):
+        self.plane.kubectl("create", "job", name, f"--from=cronjob/{name}")
+        self.plane.kubectl("wait", "--for=condition=complete", f"job/{name}", "--timeout=2m")
+
+    def test_one_node_under_a_quota_is_backed_up_restored_and_resized_by_other_users(self):
+        self.plane.kubectl("create", "quota", "all",
+                           "--hard=requests.cpu=9,requests.memory=32Gi,limits.memory=32Gi")
+        self.create_secret(
+            "users", "users.acl=user default off\nuser ops on >word ~* &* +@all\n"
+            "user backup on >word +sync +replconf +asking +info +dbsize +nodes +function|list "
+            "+acl|list +config|get +cluster|config")
+        for user in ("ops", "backup"):
+            self.create_secret(user, f"username={user}", "password=word")
+        self.login = ["--user", "ops", "--pass", "word"]
+        self.plane.helm("install", "quoris", CHART, "--wait", "--set",
+                        "nodes=1,users.existingSecret=users,jobs.existingSecret=ops,"
+                        "backup.existingSecret=backup,networkPolicy.enabled=true,"
+                        "serviceAccount.create=true,commonLabels.team=shop,service.type=NodePort")
+        self.write_keys()
+        self.run_job("quoris-backup")
+        self.assertEqual(self.cli("SET", KEYS[0], "a mistake"), "OK")
+        self.upgrade("backup.mode=none", "restore.from=latest", "restore.flags={--replace}")
+        self.run_job("quoris-restore")
+        self.assert_whole(1)
+        self.upgrade("backup.mode=nightly", "restore.from=", "nodes=3")
+        self.assert_whole()
+        self.upgrade("nodes=1")
+        self.assert_whole(1)
+
+    def test_an_upgrade_from_0_5_0_and_a_rollout_while_a_pod_is_down(self):
+        self.plane.helm("install", "quoris", unpack_chart_0_5_0(self.plane.folder))
+        self.wait_rolled_out()
+        self.write_keys()
+        cluster_id = self.info("cluster_id")
+        self.upgrade()
+        self.assert_whole()
+        self.assertEqual(self.info("cluster_id"), cluster_id)
+
+        down, last = self.kubelet.pod("quoris-0"), self.kubelet.pod("quoris-2")
+        with self.kubelet.lock:
+            down.kill()
+            down.restart_at = float("inf")
+        eventually(lambda: "DOWN" in self.cli("NODES", pod="quoris-1"), "the failure is known")
+        self.upgrade("settings.maxclients=500")
+        eventually(lambda: last.hook, "the controller deletes a second pod")
+        end = time.monotonic() + 20  # beyond each of the hook's early exits
+        eventually(lambda: last.is_terminating or time.monotonic() > end, "the hook has its time")
+        self.assertFalse(last.is_terminating)
+        self.assertEqual(self.cli("SET", "order", "paid", pod="quoris-1"), "OK")
+        down.restart_at = 0
+        self.assert_whole()
+        self.assertEqual(last.hook.returncode, 0)
 
     def test_rotating_the_password_and_recovering_a_lost_majority(self):
         self.upgrade()
@@ -153,6 +208,12 @@ class Installed(unittest.TestCase):
         self.assert_whole(release="far")
         self.assertEqual(self.info("role", "far-1"), "slave")
 
+        self.upgrade("backup.mode=none", "restore.from=current")
+        eventually(lambda: len(self.kubelet.pods) == 6, "the backup has stopped")
+        self.assertEqual(self.cli("FLUSHALL"), "OK")
+        self.run_job("quoris-restore")
+        self.assert_whole()
+
     def test_the_example_applies_over_that_of_release_0_4_0(self):
         older = subprocess.check_output(
             ["git", "-C", ROOT, "show", f"{OLDER_COMMIT}:docs/kubernetes.yaml"], text=True)
@@ -164,8 +225,7 @@ class Installed(unittest.TestCase):
         self.assert_whole()
         eventually(lambda: self.cli("CONFIG", "GET", "auto-split").split() == ["auto-split", "no"],
                    "the new declaration takes effect")
-        self.plane.kubectl("create", "job", "now", "--from=cronjob/quoris-backup")
-        self.plane.kubectl("wait", "--for=condition=complete", "job/now", "--timeout=2m")
+        self.run_job("quoris-backup")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)
         self.plane.helm("install", "quoris", CHART, "--take-ownership", "--force-conflicts",
                         "--set", "sentinel.enabled=false")

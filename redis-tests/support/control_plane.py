@@ -64,7 +64,8 @@ class ControlPlane:
             disable_admission_plugins="ServiceAccount,StorageObjectInUseProtection")
         wait_until(self.is_ready, "the API server starts", 180, between_s=0.5)
         self.launch("kube-controller-manager", kubeconfig=self.environment["KUBECONFIG"],
-                    controllers="statefulset,job,deployment,replicaset,garbagecollector",
+                    controllers="statefulset,job,deployment,replicaset,garbagecollector,"
+                                "resourcequota",
                     leader_elect="false", secure_port=0)
         self.kubectl("create", "namespace", NAMESPACE)
         self.kubectl("label", "namespace", NAMESPACE,

@@ -1,8 +1,8 @@
 """Stands in for the scheduler, the kubelet and DNS: runs a control plane's pods as local processes.
 
 Each pod gets a new loopback address, and sees the names of pods and Services in its /etc/hosts,
-through a mount namespace. Volumes are directories, whose paths replace the mount paths. Security
-contexts, lifecycle hooks and liveness probes are not applied. Needs root.
+through a mount namespace. Volumes are directories, whose paths replace the mount paths. A claim is
+bound when a pod first uses it. Security contexts and liveness probes are not applied. Needs root.
 """
 
 import base64
@@ -32,7 +32,7 @@ class Pod:
         self.app, self.spec = manifest["metadata"]["labels"]["app"], manifest["spec"]
         self.container = self.spec["containers"][0]
         self.address = address
-        self.process = self.reported = None
+        self.process = self.hook = self.execute = self.kill_at = self.reported = None
         self.is_ready = self.is_terminating = False
         self.restart_at = 0
 
@@ -40,9 +40,10 @@ class Pod:
         return self.process is not None and self.process.poll() is None
 
     def kill(self):
-        if self.is_running():
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait()
+        for process in (self.hook, self.process):
+            if process and process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
 
     def passes_probe(self):
         if "readinessProbe" not in self.container:
@@ -126,7 +127,13 @@ class Kubelet(threading.Thread):
         if not pod.is_running():
             self.plane.api("DELETE", f"pods/{pod.name}",
                            {"gracePeriodSeconds": 0, "preconditions": {"uid": pod.uid}})
-        elif not pod.is_terminating:
+        elif pod.kill_at is None:
+            pod.kill_at = time.monotonic() + pod.spec["terminationGracePeriodSeconds"]
+            if hook := pod.container.get("lifecycle", {}).get("preStop"):
+                pod.hook = pod.execute(hook["exec"]["command"])
+        elif time.monotonic() >= pod.kill_at:
+            pod.kill()
+        elif not pod.is_terminating and (not pod.hook or pod.hook.poll() is not None):
             pod.is_terminating = True
             pod.process.terminate()
 
@@ -154,7 +161,10 @@ class Kubelet(threading.Thread):
     def prepare_volume(self, home, volume):
         folder, files = home / volume["name"], {}
         if "persistentVolumeClaim" in volume:
-            folder = self.volume(volume["persistentVolumeClaim"]["claimName"])
+            claim = volume["persistentVolumeClaim"]["claimName"]
+            folder = self.volume(claim)
+            self.plane.api("PATCH", f"persistentvolumeclaims/{claim}/status",
+                           {"status": {"phase": "Bound"}})
         elif "secret" in volume:
             files = self.secret(volume["secret"]["secretName"])
         else:
@@ -185,10 +195,14 @@ class Kubelet(threading.Thread):
                            lambda name, key: self.secret(name)[key])}
         mounts = (f"mount --bind {self.hosts} /etc/hosts; "
                   f'mount --bind {home}/nsswitch.conf /etc/nsswitch.conf; exec "$@"')
-        with open(self.log(pod.name), "ab") as log:
-            pod.process = subprocess.Popen(
-                ["unshare", "--mount", "sh", "-ec", mounts, "sh",
-                 *map(relocate, pod.container["command"])],
-                env={name: relocate(value) for name, value in variables.items()},
-                cwd=paths.get(pod.container.get("workingDir"), home), stdout=log, stderr=log,
-                start_new_session=True)
+
+        def execute(command):
+            with open(self.log(pod.name), "ab") as log:
+                return subprocess.Popen(
+                    ["unshare", "--mount", "sh", "-ec", mounts, "sh", *map(relocate, command)],
+                    env={name: relocate(value) for name, value in variables.items()},
+                    cwd=paths.get(pod.container.get("workingDir"), home), stdout=log, stderr=log,
+                    start_new_session=True)
+
+        pod.execute = execute
+        pod.process = execute(pod.container["command"])

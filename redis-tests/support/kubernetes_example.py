@@ -2,6 +2,7 @@
 
 import os
 import re
+import subprocess
 
 import yaml
 
@@ -25,6 +26,14 @@ class Example:
 
     def environment(self, name, uid, zone=""):
         return variables_of(self.container, fields_of(name, uid, zone))
+
+
+def unpack_chart_0_5_0(folder):
+    """Returns the path of that release's chart."""
+    archive = subprocess.check_output(
+        ["git", "-C", ROOT, "archive", "adf19359", "docs/chart", "docs/alerts.yaml"])
+    subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    return os.path.join(folder, "docs/chart")
 
 
 def fields_of(name, uid, zone=""):

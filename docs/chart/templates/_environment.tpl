@@ -1,6 +1,6 @@
 {{/* The settings of a node that the chart's own values decide. */}}
 {{- define "quoris.environment" -}}
-{{- $name := .Release.Name -}}
+{{- $name := include "quoris.name" . -}}
 - name: QUORIS_NODE_ID
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
 - name: QUORIS_HOST_ID
@@ -15,9 +15,11 @@
 # Cluster and Sentinel clients connect to this name, from any namespace.
 - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).{{ $name }}-nodes.$(POD_NAMESPACE).svc}
 - {name: QUORIS_CLUSTER_PORT, value: "16379"}
+{{- if gt (int .Values.nodes) 1 }}
 - {name: QUORIS_SEED, value: "{{ range until 3 }}{{ if . }} {{ end }}{{ $name }}-{{ . }}.{{ $name }}-nodes:16379{{ end }}"}
 # The seeds create a cluster if none of them has one.
 - {name: QUORIS_BOOTSTRAP_EXPECT, value: "3"}
+{{- end }}
 # With "yes", a fourth node or a slots port shards the cluster for good: see sharding.md.
 - {name: QUORIS_AUTO_SPLIT, value: "{{ ternary "yes" "no" .Values.sharding.enabled }}"}
 - {name: QUORIS_HTTP_PORT, value: "8080"}
@@ -26,6 +28,13 @@
   valueFrom: {secretKeyRef: {{ include "quoris.password" . }}}
 - name: QUORIS_CLUSTER_SECRET
   valueFrom: {secretKeyRef: {name: {{ include "quoris.secret" . | quote }}, key: {{ .Values.auth.clusterSecretKey | quote }}}}
+{{- with .Values.auth.alternateClusterSecretKey }}
+- name: QUORIS_CLUSTER_SECRET_ALTERNATE
+  valueFrom: {secretKeyRef: {name: {{ include "quoris.secret" $ | quote }}, key: {{ quote . }}}}
+{{- end }}
+{{- with (.Values.jobs).existingSecret }}
+{{ include "quoris.login" . }}
+{{- end }}
 {{- if .Values.sentinel.enabled }}
 - {name: QUORIS_SENTINEL_PORT, value: "26379"}
 - {name: QUORIS_SENTINEL_MASTER_NAME, value: {{ quote .Values.sentinel.masterName }}}
@@ -83,13 +92,16 @@
 {{- define "quoris.environmentWithSettings" -}}
 {{- $own := include "quoris.environment" . -}}
 {{ $own }}
+{{- with .Values.settings }}
+- {name: CHECKED_SETTINGS, value: {{ keys . | sortAlpha | join " " | quote }}}
+{{- end }}
 {{- range $setting, $value := .Values.settings }}
 {{- $variable := print "QUORIS_" (upper $setting | replace "-" "_") }}
 {{- if or (regexMatch (print "name: " $variable "\\b") $own) (has $setting (list "port" "data-dir" "dir")) }}
 {{- fail (printf "settings.%s: the chart sets this itself; see values.yaml" $setting) }}
 {{- end }}
 {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
-{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
+{{- if kindIs "float64" $value }}{{ $value = toJson $value }}{{ end }}
 - {name: {{ $variable }}, value: {{ toString $value | replace "$" "$$" | quote }}}
 {{- end }}
 {{- end }}

@@ -1,13 +1,48 @@
+{{/*
+`helm upgrade --reuse-values` ignores the new chart's values.yaml. So the templates must accept the
+absence of every value that an earlier release lacked, as in `(.Values.service).type`.
+*/}}
+
+{{- define "quoris.name" -}}
+{{ .Values.fullnameOverride | default (list .Release.Name .Values.nameOverride | compact | join "-") }}
+{{- end }}
+
+{{/* The line with an object's labels, if it has any. Takes the root, and then maps of labels. */}}
+{{- define "quoris.labels" -}}
+{{- $labels := dict }}
+{{- range append (rest .) (first .).Values.commonLabels }}{{ $labels = merge $labels (. | default dict) }}{{ end }}
+{{- with $labels }}
+  labels: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the root and the label `app`, by which pods are selected. */}}
+{{- define "quoris.podLabels" -}}
+{{ include "quoris.labels" (list (first .) (dict "app" (last .)) (first .).Values.podLabels) | trim }}
+{{- end }}
+
 {{- define "quoris.secret" -}}
-{{ .Values.auth.existingSecret | default .Release.Name }}
+{{ .Values.auth.existingSecret | default (include "quoris.name" .) }}
 {{- end }}
 
 {{- define "quoris.password" -}}
 {name: {{ include "quoris.secret" . | quote }}, key: {{ .Values.auth.passwordKey | quote }}}
 {{- end }}
 
+{{/* The variables with which subcommands log in as the user in this Secret. */}}
+{{- define "quoris.login" -}}
+- name: LOGIN_USER
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: username}}
+- name: REDISCLI_AUTH
+  valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}
+{{- end }}
+
 {{- define "quoris.serviceHost" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc
+{{ include "quoris.name" . }}.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{- define "quoris.serviceAccount" -}}
+{{ with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "quoris.name" $ }}{{ end }}{{ end }}
 {{- end }}
 
 {{/* Not empty if the HTTP port uses TLS. */}}
@@ -17,35 +52,60 @@
 
 {{/* The fields that all pods share. */}}
 {{- define "quoris.pod" -}}
-enableServiceLinks: false
 automountServiceAccountToken: false
 securityContext:
+{{- with .Values.podSecurityContext }} {{ toJson . }}
+{{- else }}
   runAsNonRoot: true
   runAsUser: 6379
   runAsGroup: 6379
   fsGroup: 6379
   seccompProfile: {type: RuntimeDefault}
-{{- with .Values.image.pullSecrets }}
+{{- end }}
+{{- with concat (.Values.image.pullSecrets | default list) ((.Values.global).imagePullSecrets | default list) }}
+{{- $names := list }}
+{{- range . }}
+{{- if kindIs "map" . }}{{ $names = append $names .name }}{{ else }}{{ $names = append $names . }}{{ end }}
+{{- end }}
 imagePullSecrets:
-  {{- range . }}
+  {{- range uniq $names }}
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- with .Values.nodeSelector }}
-nodeSelector: {{ toJson . }}
+{{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with $value }}
+{{ $field }}: {{ toJson . }}
 {{- end }}
-{{- with .Values.tolerations }}
-tolerations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
 {{/* The fields that all containers share. */}}
 {{- define "quoris.container" -}}
-image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- $repository := .Values.image.repository }}
+{{- if and (.Values.global).imageRegistry (not (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $repository)) }}
+{{- $repository = print .Values.global.imageRegistry "/" $repository }}
+{{- end -}}
+image: {{ $repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- with .Values.image.pullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 securityContext:
+{{- with .Values.securityContext }} {{ toJson . }}
+{{- else }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
+{{- end }}
+
+{{- define "quoris.nodeResources" -}}
+{{- with .Values.resources }}
+{{- if not (.limits).memory }}{{ fail "resources.limits.memory is needed, because maxmemory is a share of it" }}{{ end }}
+{{- toYaml . }}
+{{- else -}}
+requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
+limits: {memory: {{ .Values.memory }}}
+{{- end }}
 {{- end }}
 
 {{/* The spec of a volume claim, from a `storage` value. */}}
@@ -64,46 +124,4 @@ resources:
   value: >-
     --tls --cacert /etc/quoris-tls/ca.crt --cert /etc/quoris-tls/tls.crt
     --key /etc/quoris-tls/tls.key --sni {{ include "quoris.serviceHost" . }}
-{{- end }}
-
-{{/* The spec of a pod that runs `script` against the cluster, optionally on the volume `claim`. */}}
-{{- define "quoris.clientPod" -}}
-{{- $tls := .root.Values.tls.existingSecret -}}
-{{ include "quoris.pod" .root }}
-containers:
-  - name: {{ .name }}
-    {{- include "quoris.container" .root | nindent 4 }}
-    command:
-      - bash
-      - -ec
-      - |
-        {{- .script | nindent 8 }}
-    env:
-      - {name: SOURCE, value: "{{ .root.Release.Name }}:6379"}
-      - name: REDISCLI_AUTH
-        valueFrom: {secretKeyRef: {{ include "quoris.password" .root }}}
-      {{- if $tls }}
-      {{- include "quoris.tlsFlags" .root | nindent 6 }}
-      {{- end }}
-    {{- if .claim }}
-    workingDir: /backups
-    {{- end }}
-    {{- if or .claim $tls }}
-    volumeMounts:
-      {{- if .claim }}
-      - {name: backups, mountPath: /backups}
-      {{- end }}
-      {{- if $tls }}
-      - {name: tls, mountPath: /etc/quoris-tls}
-      {{- end }}
-volumes:
-  {{- with .claim }}
-  - name: backups
-    persistentVolumeClaim: {claimName: {{ . }}}
-  {{- end }}
-  {{- with $tls }}
-  - name: tls
-    secret: {secretName: {{ quote . }}}
-  {{- end }}
-    {{- end }}
 {{- end }}

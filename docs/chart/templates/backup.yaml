@@ -1,28 +1,39 @@
 {{- define "quoris.backup.nightly" -}}
-# A backup gets its name once it is verified. The newest {{ int .keep }} are kept.
+# A backup gets its name once it is verified. The newest {{ int .keep }} are kept, or as many as fit.
+keep_newest() { printf '%s\n' backup-* | head -n "-$1" | xargs -r rm -rv; }
 rm -rf incomplete
-quoris backup --from "$SOURCE" $TLS_FLAGS incomplete
+keep_newest {{ int .keep }}
+until said=$(quoris backup --from {{ include "quoris.server" . }} incomplete 2>&1); do
+  echo "$said" >&2
+  rm -rf incomplete
+  kept=(backup-*)
+  [[ ${said,,} =~ 'no space left'|'quota exceeded' && ${#kept[@]} -gt 1 ]] || exit 1
+  keep_newest $((${#kept[@]} - 1))
+done
+echo "$said"
 quoris check incomplete
 mv -T incomplete "backup-$(date -u +%Y%m%dT%H%M%SZ)"
-printf '%s\n' backup-* | head -n -{{ int .keep }} | xargs -r rm -r
+keep_newest {{ int .keep }}
 {{- end }}
 
 {{- define "quoris.backup.continuous" -}}
 # Process 1 ignores a signal for which it has no handler, so the shell passes SIGTERM on.
-quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }} --from "$SOURCE" $TLS_FLAGS current &
+quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }} --from {{ include "quoris.server" . }} current &
 trap 'kill $!' TERM
 wait $!
 {{- end }}
 
-{{- $name := print .Release.Name "-backup" }}
+{{- $name := print (include "quoris.name" .) "-backup" }}
+{{- $labels := include "quoris.labels" (list .) }}
 {{- with .Values.backup }}
 {{- if ne .mode "none" }}
 {{- $script := include (print "quoris.backup." .mode) . }}
-{{- $pod := include "quoris.clientPod" (dict "root" $ "name" "backup" "claim" (print $name "s") "script" $script) -}}
+{{- $pod := dict "root" $ "name" "backup" "claim" (print $name "s") "login" .existingSecret "script" $script -}}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: {{ $name }}s
+  name: {{ $pod.claim }}
+  {{- $labels }}
   annotations: {helm.sh/resource-policy: keep}
 spec:
   {{- include "quoris.claim" .storage | nindent 2 }}
@@ -33,6 +44,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}
+  {{- $labels }}
 spec:
   schedule: {{ quote .schedule }}
   concurrencyPolicy: Forbid
@@ -40,26 +52,35 @@ spec:
     spec:
       backoffLimit: 3
       template:
-        metadata:
-          labels: {app: {{ $name }}}
-        spec:
-          restartPolicy: Never
-          {{- $pod | nindent 10 }}
+        {{- include "quoris.clientPod" $pod | nindent 8 }}
+{{- $phase := dig "status" "phase" "" (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $pod.claim) }}
+{{- if and (dig "bindVolume" true .) (ne $phase "Bound") }}
+{{- $template := include "quoris.clientPod" (set $pod "script" "test -w .") }}
+---
+# Most storage binds a claim only for a pod, and `helm install --wait` waits for every claim.
+# A Job's template can't change, so its name depends on it.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-bind-{{ sha256sum $template | trunc 8 }}
+  {{- $labels }}
+spec:
+  template:
+    {{- $template | nindent 4 }}
+{{- end }}
 {{- else }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
+  {{- $labels }}
 spec:
   replicas: 1
   strategy: {type: Recreate}
   selector:
     matchLabels: {app: {{ $name }}}
   template:
-    metadata:
-      labels: {app: {{ $name }}}
-    spec:
-      {{- $pod | nindent 6 }}
+    {{- include "quoris.clientPod" (set $pod "restartPolicy" "Always") | nindent 4 }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,9 +1,11 @@
+{{- $name := include "quoris.name" . -}}
 # One node at a time may be taken away: two of three go on.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ $name }}
+  {{- include "quoris.labels" (list .) }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app: {{ .Release.Name }}}
+    matchLabels: {app: {{ $name }}}

@@ -1,11 +1,11 @@
-{{- $name := .Release.Name }}
+{{- $name := include "quoris.name" . }}
 {{- with .Values.monitoring }}
 {{- if .enabled -}}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
-  labels: {{ toJson .labels }}
+  {{- include "quoris.labels" (list $ .labels) }}
 spec:
   selector:
     matchLabels: {app: {{ $name }}}
@@ -35,9 +35,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  labels: {{ toJson .labels }}
+  {{- include "quoris.labels" (list $ .labels) }}
 spec:
-  {{- $job := printf "job=\"%s/%s\"" $.Release.Namespace $name }}
-  {{- $.Files.Get "files/alerts.yaml" | replace "job=\"quoris\"" $job | fromYaml | toYaml | nindent 2 }}
+  {{- include "quoris.alerts" $ | nindent 2 }}
 {{- end }}
 {{- end }}

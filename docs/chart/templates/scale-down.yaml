@@ -1,4 +1,13 @@
-{{- $name := .Release.Name }}
+{{- define "quoris.scaleDown" -}}
+# Argo CD runs this before a first sync too. DNS alone could be failing.
+if [ -z "${{ upper .name | replace "-" "_" }}_SERVICE_HOST" ] && ! getent hosts "${SOURCE%:*}"; then
+  echo "The Service doesn't exist yet, so no node has to leave."
+  exit 0
+fi
+quoris leave --ignore-missing --from {{ include "quoris.server" . }} {{ join " " .surplus }}
+{{- end }}
+
+{{- $name := include "quoris.name" . }}
 {{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
 {{- $surplus := list }}
 {{- range untilStep (int .Values.nodes) (int (max $running .Values.previousNodes)) 1 }}
@@ -10,16 +19,13 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-scale-down
+  {{- include "quoris.labels" (list .) }}
   annotations:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 1
   template:
-    metadata:
-      labels: {app: {{ $name }}-scale-down}
-    spec:
-      restartPolicy: Never
-      {{- $script := print "quoris leave --ignore-missing --from \"$SOURCE\" $TLS_FLAGS " (join " " $surplus) }}
-      {{- include "quoris.clientPod" (dict "root" . "name" "leave" "script" $script) | nindent 6 }}
+    {{- $script := include "quoris.scaleDown" (dict "name" $name "surplus" $surplus) }}
+    {{- include "quoris.clientPod" (dict "root" . "name" "scale-down" "script" $script "isHook" true) | nindent 4 }}
 {{- end }}

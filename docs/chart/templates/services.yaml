@@ -1,13 +1,23 @@
-# Clients: redis://{{ .Release.Name }}:6379. Any node serves them.
+{{- $name := include "quoris.name" . -}}
+{{- $service := .Values.service | default dict -}}
+# Clients: redis://{{ $name }}:6379. Any node serves them.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels: {app: {{ .Release.Name }}}
+  name: {{ $name }}
+  {{- include "quoris.labels" (list . (dict "app" $name) $service.labels) }}
+  {{- with $service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
-  selector: {app: {{ .Release.Name }}}
+  {{- range $field, $value := omit $service "labels" "annotations" "nodePort" }}
+  {{- with $value }}
+  {{ $field }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  selector: {app: {{ $name }}}
   ports:
-    - {name: redis, port: 6379}
+    - {name: redis, port: 6379{{ with $service.nodePort }}, nodePort: {{ int . }}{{ end }}}
     - {name: slots, port: 6479} # for cluster-aware clients, if QUORIS_SLOTS_PORT is set
 {{- if .Values.sentinel.enabled }}
     - {name: sentinel, port: 26379}
@@ -17,12 +27,12 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
-  labels: {app: {{ .Release.Name }}}
+  name: {{ $name }}-nodes
+  {{- include "quoris.labels" (list . (dict "app" $name)) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {app: {{ .Release.Name }}}
+  selector: {app: {{ $name }}}
   ports:
     - {name: redis, port: 6379}
     - {name: slots, port: 6479}

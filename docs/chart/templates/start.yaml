@@ -1,14 +1,18 @@
+{{- $name := include "quoris.name" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-start
+  name: {{ $name }}-start
+  {{- include "quoris.labels" (list .) }}
 data:
-  start: |
-    {{- regexReplaceAll " +\n" (.Files.Get "files/start" | trim | nindent 4) "\n" }}
+  {{- range list "start" "stop" }}
+  {{ . }}: |
+    {{- regexReplaceAll " +\n" ($.Files.Get (print "files/" .) | trim | nindent 4) "\n" }}
+  {{- end }}
   {{- with .Values.recovery }}
   {{- if or .pod .clusterId }}
   {{- $pods := list }}
-  {{- range until (int $.Values.nodes) }}{{ $pods = append $pods (printf "%s-%d" $.Release.Name .) }}{{ end }}
+  {{- range until (int $.Values.nodes) }}{{ $pods = append $pods (printf "%s-%d" $name .) }}{{ end }}
   {{- if not (has .pod $pods) }}{{ fail (print "recovery.pod must be one of " (join ", " $pods)) }}{{ end }}
   # Not in the pod template, because a rolling update would wait for pods that can't become ready.
   recovery: |

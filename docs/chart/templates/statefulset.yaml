@@ -1,12 +1,14 @@
-{{- $name := .Release.Name -}}
+{{- $name := include "quoris.name" . -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
-{{- fail "the release's name must begin with a letter, and have at most 40 letters, digits and dashes" }}
+{{- fail "the release's name, with its overrides, must begin with a letter, and have at most 40 letters, digits and dashes" }}
 {{- end -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty (include "quoris.https" .)) -}}
+{{- $grace := .Values.terminationGracePeriodSeconds | default 300 | int -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  {{- include "quoris.labels" (list .) }}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ int .Values.nodes }}
@@ -18,14 +20,21 @@ spec:
     matchLabels: {app: {{ $name }}}
   template:
     metadata:
-      labels: {app: {{ $name }}}
+      {{ include "quoris.podLabels" (list . $name) }}
       {{- with .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
     spec:
+      enableServiceLinks: false
       {{- include "quoris.pod" . | nindent 6 }}
+      {{- with include "quoris.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
       # SIGTERM has the others take over. Then the last snapshot is written, which takes a while.
-      terminationGracePeriodSeconds: 300
+      terminationGracePeriodSeconds: {{ $grace }}
       # With three zones, DoNotSchedule enforces the first rule.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -44,6 +53,12 @@ spec:
           command: [bash, /etc/quoris-start/start]
           env:
             {{- include "quoris.environmentWithSettings" . | nindent 12 }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: slots, containerPort: 6479}
@@ -52,11 +67,11 @@ spec:
 {{- end }}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
-          # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the
-          # node fails its readiness check for 7 s, for load balancers that check pods directly.
+          # The hook leaves 120 s of the grace period to the stop. That begins with the node
+          # failing its readiness check for 7 s, for load balancers that check pods directly.
           lifecycle:
             preStop:
-              exec: {command: [sleep, "5"]}
+              exec: {command: [bash, /etc/quoris-start/stop, "{{ sub $grace 120 }}"]}
           livenessProbe:
             httpGet: {path: /health/live, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10
@@ -65,8 +80,7 @@ spec:
             httpGet: {path: /health/ready, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
           resources:
-            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
-            limits: {memory: {{ .Values.memory }}}
+            {{- include "quoris.nodeResources" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/quoris}
             - {name: start, mountPath: /etc/quoris-start}
@@ -74,6 +88,9 @@ spec:
             {{- if $value.existingSecret }}
             - {name: {{ $volume }}, mountPath: /etc/quoris-{{ $volume }}}
             {{- end }}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
             {{- end }}
       volumes:
         - name: start
@@ -83,6 +100,9 @@ spec:
         - name: {{ $volume }}
           secret: {secretName: {{ quote . }}}
         {{- end }}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
