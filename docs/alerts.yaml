@@ -67,7 +67,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: a script is busy. Wait, or use `SCRIPT KILL`.
+            {{ $labels.instance }}: a script is busy. Wait, or use `SCRIPT KILL`, with `FORCE` if it has written.
       - alert: QuorisLogWriteFailing
         expr: >-
           quoris_condition{name="disk-failing"}
@@ -492,6 +492,14 @@ groups:
         annotations:
           summary: >-
             A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
+      - alert: QuorisBackupRefused
+        expr: >-
+          max by (job) (quoris_condition{name="backup-refused"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A continuous backup refuses this server, because it has the data of another. Restore what you need. Then restart the backup with the `--new-source` that it logs.
       - alert: QuorisFollowerLacksIndexes
         expr: >-
           max by (job) (quoris_condition{name="follower-lacks-indexes"})
