@@ -152,10 +152,12 @@ class VerifyRun {
     for (const std::string& line : lines) env_.print(line);
     index_differences_ = lines.size();
     // Only Quoris gives exact definitions, and only its indexes can fail.
-    return target->is_exact ? find_failed_indexes(source->catalog) : ok();
+    if (!target->is_exact || target->catalog.indexes().empty()) return ok();
+    return find_failed_indexes(source->catalog);
   }
 
   Status find_failed_indexes(const search::Catalog& wanted) {
+    if (Status selected = target_.select(DbIndex{0}); !selected) return selected;
     for (const auto& [name, schema] : wanted.indexes()) {
       const Result<bool> has_failed = has_index_failed(target_site_, name);
       if (!has_failed) return has_failed.error();
