@@ -48,6 +48,7 @@ Release first_release_with(Feature feature) {
     case Feature::lasting_locks:
     case Feature::query_jobs:
     case Feature::query_settings:
+    case Feature::index_states:
     case Feature::client_limits:
     case Feature::safe_healing:
       return {.major_number = 0, .minor_number = 6};

@@ -29,7 +29,8 @@ enum class Feature : uint8_t {
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
   query_jobs,      // primaries run a query's slices unasked, fold its rows, and serve deep pages
-  query_settings,  // members obey the `search-*` settings
+  index_states,    // gossip carries each member's IndexState
+  query_settings,  // members obey the `search-*` settings, and the COUNT of FT.DROPINDEX
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
 };

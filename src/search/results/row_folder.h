@@ -1,7 +1,7 @@
 // RowFolder: folds the rows of a job that have equal GROUPBY keys into one record.
 //
 // That record is the first of those rows in the merge's order, before any APPLY, and one more cell
-// with the subtotals of them all. So the merge treats it like any row until it reaches the reducers.
+// with the subtotals of them all. So the merge treats it like any row up to the reducers.
 #pragma once
 
 #include <string>
