@@ -76,9 +76,7 @@ SearchPartState PartJob::run() {
 }
 
 bool PartJob::is_better_at_primary() const {
-  Indexing& indexing = node_.storage.indexing();
-  return !search::is_built(indexing.engine(), *queries_.front().request.schema) ||
-         (indexing.is_starting() && !node_.storage.owns(DbIndex{0}));
+  return !node_.storage.indexing().health().can_answer(*queries_.front().request.schema);
 }
 
 SearchPartState PartJob::note_state(Query& query, const Result<search::PartState>& state) {
