@@ -51,6 +51,13 @@ Replicator::Replicator(const Parts& parts, uint16_t capacity)
         return raw(where.partition) >= count() ||
                at(where.partition).replica().admits_change(from, where.epoch, bytes);
       });
+  context_.peers().check_large_payloads(
+      [this](std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes) {
+        if (!answered_id) return context_.executor().check_arrival(head, bytes);
+        const std::string* const request = coordinator_.content_of(*answered_id);
+        return context_.executor().check_answer(request != nullptr ? *request : std::string_view(),
+                                                head, bytes);
+      });
   parts.outbox.add_listener(*this);
 }
 
@@ -599,6 +606,7 @@ void Replicator::on_turn_end() {
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
   context_.staging().end_turn();
+  context_.replica_store().release_decoded();
   context_.transfers().end_turn();
   const uint64_t now_us = context_.now_us();
   context_.touched().take([&](PartitionIndex index) {

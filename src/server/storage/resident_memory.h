@@ -8,9 +8,11 @@
 // A large value is in memory several times on its way through the node. If such peaks don't fit
 // between `maxmemory` and `memory-limit`, a cache keeps the difference free as a *reserve*. A
 // small node keeps one from the start, because a replica can't make room while a value arrives.
+// It also covers the followers' copies of the largest recent write, here and on an equal standby.
 // The reserve must not cause -OOM, so it shrinks with the keys that the policy may evict.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace quoris::server {
@@ -25,6 +27,9 @@ class ResidentMemory {
   // Called when the commands of a turn have run, and their buffers are still in use.
   void note_peak();
 
+  // Called for the journal's text of a large write, whether or not it fits.
+  void note_text(uint64_t bytes);
+
   // Called after each event loop turn and each slice of background work.
   void end_turn();
 
@@ -32,10 +37,13 @@ class ResidentMemory {
   void tick();
 
   // Returns the part of `maxmemory` that eviction keeps free.
-  [[nodiscard]] uint64_t reserve() const { return reserve_; }
+  [[nodiscard]] uint64_t reserve() const { return std::max(reserve_, split_reserve_); }
+
+  // Keeps at least this much free, for the tables that a split prepares.
+  void reserve_for_split(uint64_t bytes) { split_reserve_ = bytes; }
 
   // Gives the reserve up until it is next computed. Called when no key can be evicted for it.
-  void release_reserve() { reserve_ = 0; }
+  void release_reserve() { reserve_ = split_reserve_ = 0; }
 
  private:
   [[nodiscard]] bool keeps_reserve() const;
@@ -46,6 +54,7 @@ class ResidentMemory {
   Storage& storage_;
   uint64_t checked_turnover_ = 0;
   uint64_t reserve_ = 0;
+  uint64_t split_reserve_ = 0;
   uint64_t counted_before_ = UINT64_MAX;  // Storage::counted_memory() after the last turn
   uint64_t peak_ = 0;                     // the most that a turn has added to that, in this period
   uint64_t earlier_peak_ = 0;             // the same in the previous period
