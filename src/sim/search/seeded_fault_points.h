@@ -47,6 +47,9 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
 
   [[nodiscard]] const FaultPointHits& hits() const { return hits_; }
 
+  // Keeps a point or limit off in this run.
+  void disable(std::string_view name) { point(name).permille = 0; }
+
  private:
   struct Point {
     SimRng rng;

@@ -16,6 +16,7 @@
 #include "cluster/topology/degraded.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"
+#include "sim/search/seeded_fault_points.h"
 
 namespace quoris::sim {
 
@@ -35,7 +36,10 @@ std::string patterned_value(size_t size) {
 
 class LargeValuesScenario final : public ClientScenario {
  public:
-  using ClientScenario::ClientScenario;
+  explicit LargeValuesScenario(const Context& context) : ClientScenario(context) {
+    // These values would make 100,000 batches, whose installation takes a minute.
+    context.fault_points.disable("data: resyncs go in tiny slices");
+  }
 
   [[nodiscard]] std::string_view name() const override { return "large-values"; }
 
