@@ -213,10 +213,10 @@ void Node::run_turn() {
   if (hands_over) [[unlikely]]
     shared->key_merge().end_turn();
   // CLIENT KILL is answered only when the connections that it closes are closed.
-  clients.reap();
+  if (clients.has_closed()) clients.reap();
   connections_.replies().flush();
   connections_.client_memory().shed_excess();
-  clients.reap();
+  if (clients.has_closed()) clients.reap();
   storage_.indexing().end_turn();
   note_turn();
   in_turn_ = false;
