@@ -242,6 +242,7 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
 
 void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
   if (phase_ != Phase::member) return;
+  fork_alarm_->on_query(query);
   const membership::Member* const seen = gossip_->find(query.number);
   const uint64_t down_us =
       seen != nullptr && seen->is_down() ? context_.now_us() - seen->since_us : 0;
@@ -626,6 +627,10 @@ void Control::decline_partitions(bool declines) {
 
 void Control::set_has_hints(bool owes) {
   if (status_.set_flag(membership::Notes::kHasHints, owes)) publish_notes();
+}
+
+void Control::set_index_state(topology::IndexState state) {
+  if (status_.set_index_state(state)) publish_notes();
 }
 
 void Control::set_loading(bool is_loading) {

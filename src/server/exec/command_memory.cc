@@ -28,14 +28,14 @@ constexpr uint64_t kTextCopies = 2;
 // owner replace those in the request and the outbox.
 constexpr uint64_t kSpooledTextCopies = kTextCopies + 2;
 
+}  // namespace
+
 uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // A cluster's backlog copies the text with its mutations, but only if they fit.
   const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.limits().backlog;
   return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies) +
          (is_in_backlog ? 2 * bytes : 0);
 }
-
-}  // namespace
 
 std::set<std::string_view> keys_named_by(const command::Command& command,
                                          std::span<const std::string_view> arguments) {
@@ -50,9 +50,8 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
   const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
-  // The standby of a full cache has as little room, and needs more copies. It would wait for ever.
-  const uint64_t margin = storage.memory_limit().eviction_rule() ? bytes * 2 : 0;
-  return peak_of_text(runtime, storage, bytes) + batch + margin <=
+  storage.resident_memory().note_text(bytes);
+  return peak_of_text(runtime, storage, bytes) + batch <=
          storage.budget().available() + outbox.open_text().bytes();
 }
 
@@ -92,8 +91,10 @@ bool CommandMemory::can_replicate(const MemoryNeed& need) const {
   const bool is_script = parts_.command.spec->group == command::CommandGroup::scripting;
   const uint64_t values = std::max(need.kept, is_script && need.logged > 0 ? batch : need.logged);
   const bool deletes = parts_.command.has(command::write) && !parts_.command.has(command::denyoom);
+  const uint64_t decoded = parts_.storage.outbox().open_batch().size_bytes();
   return values == 0 || deletes || std::max(values, batch) <= kOrdinaryCommandBytes ||
-         majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db, values + batch);
+         majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db,
+                             values + batch + decoded);
 }
 
 bool CommandMemory::has_room(uint64_t bytes) const {
@@ -128,6 +129,10 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
     const uint64_t batch = outbox.open_bytes() + need.logged;
     bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies) -
              std::min(batch, promised);
+    // The backlog doesn't copy a batch that has outgrown it.
+    if (parts_.runtime.replication() != nullptr && !is_sequenced) {
+      bytes -= net_growth(outbox.open_bytes(), parts_.storage.limits().backlog);
+    }
   }
   // A node without memory can still be emptied by small pops.
   const bool has_small_reply = need.replied == 0 || parts_.reply.out().size() + need.replied <
@@ -243,6 +248,8 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
 bool CommandMemory::frees_replicas(DbIndex db) const {
   Runtime& runtime = parts_.runtime;
   if (runtime.replication() == nullptr) return true;
+  // A request that has yet to be routed needs memory only on this node.
+  if (parts_.caller.session() != nullptr && admission_ != nullptr) return parts_.storage.owns(db);
   return parts_.storage.owns(db) &&
          runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
 }

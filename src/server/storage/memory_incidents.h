@@ -17,8 +17,13 @@ class StorageOwner;
 
 enum class MemoryAction : uint8_t { refused, disconnected };
 
+// Returns true if the RESP reply begins with one of the errors for a lack of memory.
+[[nodiscard]] bool is_memory_error(std::string_view reply);
+
 class MemoryIncidents {
  public:
+  static constexpr size_t kNameBytesMax = 128;
+
   struct Labels {
     std::string client;  // the host, without its port
     std::string user;
@@ -30,8 +35,9 @@ class MemoryIncidents {
 
   struct Client {
     std::string address;
-    std::string name;
-    std::string user;
+    std::string name = {};
+    std::string user = {};
+    bool is_forwarded = false;  // only logged: the client's node knows the user, and counts it
   };
 
   MemoryIncidents(Runtime& runtime, StorageOwner& owner) : runtime_(runtime), owner_(owner) {}
