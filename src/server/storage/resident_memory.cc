@@ -35,7 +35,7 @@ void ResidentMemory::note_peak() {
 void ResidentMemory::note_text(uint64_t bytes) {
   if (!keeps_reserve()) return;
   const BufferLimits& limits = storage_.limits();
-  const bool is_spooled = runtime_.partitions() > 1;
+  const bool is_spooled = raw(storage_.store().partitions()) > 1;
   const uint64_t copies = bytes * (is_spooled ? 9 : 7);
   const uint64_t spare = net_growth(storage_.budget().ceiling(), runtime_.values().maxmemory);
   if (copies > spare + limits.reserve) return;  // the keys would be evicted in vain
