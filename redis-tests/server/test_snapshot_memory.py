@@ -22,9 +22,10 @@ WRITES = {
 }
 
 
-def dumps(client):
-    """Only a hash's order may change in a restart."""
-    return {key: sorted(client.call("HKEYS", key)) if key == b"hash" else client.call("DUMP", key)
+def contents(client):
+    readers = {b"hash": lambda: sorted(client.call("HKEYS", "hash")),
+               b"s": lambda: client.call("XINFO", "STREAM", "s", "FULL")}
+    return {key: readers[key]() if key in readers else client.call("DUMP", key)
             for key in client.call("KEYS", "*")}
 
 
@@ -35,7 +36,7 @@ class SnapshotMemory(unittest.TestCase):
         with server.client() as client:
             for write in writes:
                 client.call(*write)
-            saved = dumps(client)
+            saved = contents(client)
         with server.client() as client:
             client.call("SELECT", 1)
             client.pipeline([("SETRANGE", n, 100_000, "x") for n in range(1000)])
@@ -48,7 +49,7 @@ class SnapshotMemory(unittest.TestCase):
         server.arguments += ["--memory-limit", "256mb"]  # for the replies
         server.start()
         with server.client() as client:
-            self.assertTrue(dumps(client) == saved)
+            self.assertTrue(contents(client) == saved)
 
     def test_every_type(self):
         for name, writes in WRITES.items():
