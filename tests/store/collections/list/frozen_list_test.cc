@@ -76,6 +76,7 @@ TEST_CASE("frozen list: shows what was there while the list changes and dies", "
       const std::vector<std::string> expected = items_of(*list);
       FrozenList frozen(*list);
       std::string elements;
+      PieceBuffer out(elements);
       size_t items = 0;
       bool dying = false;
       while (!frozen.is_through()) {
@@ -84,7 +85,7 @@ TEST_CASE("frozen list: shows what was there while the list changes and dies", "
         if (!dying) REQUIRE(list->is_sound());
         if (dying && list != nullptr) list->free_some(rng.below(20));
         if (dying && rng.below(5) == 0) list.reset();
-        items += frozen.take(1 + rng.below(400), elements);
+        items += frozen.take(1 + rng.below(400), out);
       }
       REQUIRE(items == expected.size());
       REQUIRE(texts_of(elements) == expected);
