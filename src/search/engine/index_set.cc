@@ -251,6 +251,10 @@ void IndexSet::work(Work& work) {
 
 void IndexSet::link_vectors(Work& work) {
   if (workload_.linking.empty()) return;
+  if (QUORIS_FAULT_POINT(kStalledLinkingPoint)) {
+    work.spend(kStepsPerMs);
+    return;
+  }
   const Use use(*this);
   LiveIndex& index = workload_.linking.next();
   index.maintain(work);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/conditions/table.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -69,10 +70,14 @@ bool IndexHealth::expects_indexes() const {
          (cluster != nullptr && cluster->map().find_setting(topology::kIndexesSetting) != nullptr);
 }
 
+// A newcomer may be in sync without any replica, before it takes those of a dead member.
 bool IndexHealth::is_in_sync() const {
-  return runtime_.replication() == nullptr ||
-         runtime_.replication()->is_ready_at(now_ns_ / kNsPerUs) ||
-         QUORIS_PLANTED("search: a refilled node is ready without its index");
+  if (runtime_.replication() == nullptr ||
+      QUORIS_PLANTED("search: a refilled node is ready without its index")) {
+    return true;
+  }
+  return runtime_.replication()->is_ready_at(now_ns_ / kNsPerUs) &&
+         !runtime_.conditions().has(Condition::newcomer_waiting);
 }
 
 // A node without partition 0 fetches the definitions. It must not stay unready for as long as that
@@ -108,6 +113,12 @@ IndexState IndexHealth::state() const {
   const auto has_failed = [](const search::IndexStatus& one) { return one.index == nullptr; };
   if (status.is_catalog_damaged || std::ranges::any_of(status.indexes, has_failed))
     return IndexState::failed;
+  // A retry has yet to show that the index fits.
+  const member::Member* const cluster = runtime_.cluster();
+  if (cluster != nullptr && indexing_.engine().is_building() &&
+      cluster->index_state(cluster->number()) == IndexState::failed) {
+    return IndexState::failed;
+  }
   return std::ranges::any_of(status.indexes, &search::IndexStatus::is_behind) ? IndexState::behind
                                                                               : IndexState::current;
 }
