@@ -56,7 +56,7 @@ quoris_library(stats DIR src/server/stats DEPS base resp store settings)
 quoris_library(runtime DIR src/server/runtime DEPS base resp persistence command topology contract
                member settings stats)
 quoris_library(storage DIR src/server/storage DEPS base store persistence command contract member
-               search settings stats runtime)
+               search topology settings stats runtime)
 quoris_library(connection DIR src/server/connection DEPS base resp store persistence command
                contract member settings stats runtime storage)
 quoris_library(exec DIR src/server/exec DEPS base resp store persistence rdb command script access

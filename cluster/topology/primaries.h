@@ -30,9 +30,9 @@ enum class Among : uint8_t {
 
 // A step for each partition that has somebody to choose from. The present primary stays if it can.
 // Else it is one that is synced rather than not, of R rather than of N, healthy rather than
-// degraded, up rather than leaving, with the best state of its indexes, in the primary rack rather than outside, and of those left the
-// one with the fewest primacies for its weight (the lower number if equal), the ones given here
-// counted. Partitions that don't exist are left out.
+// degraded, up rather than leaving, with the best state of its indexes, in the primary rack rather
+// than outside, and of those left the one with the fewest primacies for its weight (the lower
+// number if equal), the ones given here counted. Partitions that don't exist are left out.
 [[nodiscard]] std::vector<PrimaryStep> choose_primaries(const ClusterMap& map, Among among,
                                                         std::span<const PrimaryChoice> choices,
                                                         const IndexStates& indexes = {});

@@ -55,7 +55,8 @@ ROOMS = {
     "settings": server_room("settings", "base store command access topology"),
     "stats": server_room("stats", "base resp store"),
     "runtime": server_room("runtime", "base resp persistence command topology contract member"),
-    "storage": server_room("storage", "base store persistence command search contract member"),
+    "storage": server_room(
+        "storage", "base store persistence command search topology contract member"),
     "connection": server_room("connection", "base resp store persistence command contract member"),
     "exec": server_room(
         "exec", "base resp store persistence rdb command script access search contract member"

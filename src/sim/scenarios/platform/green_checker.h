@@ -1,8 +1,8 @@
 // GreenChecker: green means safe.
 //
 // Once the verdicts of all running members have been green for five seconds without a new fault, a
-// write to each partition must succeed through each of them, and so must a search query. An older fault may still be on.
-// A standby must receive its source's writes while both are green.
+// write to each partition must succeed through each of them, and so must a search query. An older
+// fault may still be on. A standby must receive its source's writes while both are green.
 #pragma once
 
 #include <cstdint>
