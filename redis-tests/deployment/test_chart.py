@@ -167,7 +167,7 @@ class Rendered(unittest.TestCase):
 
     def test_a_copy_works_as_a_dependency_and_all_pods_get_the_common_values(self):
         parent = self.folder()
-        shutil.copytree(CHART, parent / "charts/quoris", symlinks=False)
+        shutil.copytree(CHART, parent / "charts/quoris", symlinks=True)
         (parent / "Chart.yaml").write_text(json.dumps({
             "apiVersion": "v2", "name": "shop", "version": "1.0.0",
             "dependencies": [{"name": "quoris", "version": "*", "condition": "quoris.enabled"}]}))
