@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/list/list_matches.h"
@@ -38,6 +39,17 @@ void clear_undo_buffer(Buffer& buffer) {
   if (buffer.capacity() * sizeof(typename Buffer::value_type) > kKeptUndoBytes) {
     Buffer().swap(buffer);
   }
+}
+
+// Spare capacity counts against the memory budget, and std::string::reserve() would double it.
+[[gnu::noinline]] void reserve_undo_bytes(std::string& bytes, size_t more) {
+  constexpr size_t kFixedFieldsMax = 64;  // which callers leave out of a payload's size
+  const size_t needed = bytes.size() + more + kFixedFieldsMax;
+  if (needed <= bytes.capacity()) return;
+  std::string larger;
+  larger.reserve(needed + bytes.size() / 4);
+  append_bytes(larger, bytes);
+  bytes.swap(larger);
 }
 
 }  // namespace
@@ -127,7 +139,7 @@ bool UndoLog::admit(size_t bytes) {
   return is_active();
 }
 
-// The buffers grow by doubling, so this asks for twice the size.
+// The buffers may grow by doubling, so this asks for twice the size.
 void UndoLog::ask_guard(size_t bytes) {
   const size_t wanted = memory() + std::max(bytes, memory() / 4);
   is_refused_ = is_refused_ || !guard_(2 * wanted);
@@ -137,6 +149,8 @@ void UndoLog::ask_guard(size_t bytes) {
 bool UndoLog::add(Record record, std::string_view key, size_t payload_size) {
   can_discard_ = false;
   if (!admit(sizeof(Record) + key.size() + payload_size)) return false;
+  if (bytes_.size() > kUnaskedUndoBytes) [[unlikely]]
+    reserve_undo_bytes(bytes_, key.size() + payload_size);
   record.key_size = static_cast<uint32_t>(key.size());
   record.offset = bytes_.size();
   records_.push_back(record);
