@@ -66,15 +66,17 @@ void PartJob::remove_expired(const search::Schema& schema) {
 SearchPartState PartJob::run() {
   if (!options_.is_local_read) scope_.now_ms = node_.runtime.data_time_ms();
   if (queries_.size() != 1) return run_all();
+  if (options_.is_local_read && is_better_at_primary()) return SearchPartState::declined;
   Indexing& indexing = node_.storage.indexing();
-  Query& query = queries_.front();
-  if (options_.is_local_read && !indexing.health().can_answer(*query.request.schema)) {
-    return SearchPartState::declined;
-  }
   search::Work work = indexing.begin_slice();
+  Query& query = queries_.front();
   const SearchPartState state = note_state(query, query.part.run(scope_.now_ms, work));
   indexing.end_slice(work);
   return options_.is_local_read && depends_on_expiry() ? SearchPartState::declined : state;
+}
+
+bool PartJob::is_better_at_primary() const {
+  return !node_.storage.indexing().health().can_answer(*queries_.front().request.schema);
 }
 
 SearchPartState PartJob::note_state(Query& query, const Result<search::PartState>& state) {

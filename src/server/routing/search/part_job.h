@@ -48,6 +48,7 @@ class PartJob {
  private:
   [[nodiscard]] uint64_t sum_epochs() const;
   void remove_expired(const search::Schema& schema);
+  [[nodiscard]] bool is_better_at_primary() const;
   [[nodiscard]] SearchPartState note_state(Query& query, const Result<search::PartState>& state);
   [[nodiscard]] SearchPartState run_all();
   [[nodiscard]] bool depends_on_expiry() const;
