@@ -112,6 +112,18 @@ class SmallNode(ClusterTest):
         self.assert_logged("its cursor of")
         self.assertEqual(self.client.call(*COUNT), [50])
 
+    def test_abandoned_cursors_give_way_to_a_larger_query(self):
+        create(self.client, "ids TAG")
+        for n in range(30):
+            self.client.call("HSET", f"d:{n}", "body", "x" * 50000)
+        query = ("FT.AGGREGATE", "docs", "*", "LOAD", 1, "body", "WITHCURSOR", "COUNT", 1)
+        for _ in range(80):
+            self.client.call(*query, "LIMIT", 0, 8)
+        self.assert_logged("its cursor of")
+        _, cursor = self.client.call(*query)
+        rows, _ = self.client.call("FT.CURSOR", "READ", "docs", cursor)
+        self.assertEqual(len(rows), 2)
+
 
 class SmallCluster(ClusterTest):
     def test_a_transaction_is_refused_whole_and_all_replicas_fail_and_return(self):

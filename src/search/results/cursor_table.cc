@@ -81,9 +81,13 @@ void CursorTable::expire(int64_t monotonic_ms) {
 }
 
 void CursorTable::for_each_idle(const std::function<void(uint64_t id, size_t bytes)>& visit) const {
+  std::vector<std::pair<int64_t, uint64_t>> by_last_use;
   for (const auto& [id, cursor] : cursors_) {
-    if (!cursor.is_in_use) visit(id, cursor.rows.charge.bytes());
+    if (cursor.is_in_use) continue;
+    by_last_use.emplace_back(cursor.deadline_ms - cursor.rows.request.cursor->idle_ms, id);
   }
+  std::ranges::sort(by_last_use);
+  for (const auto& [used_ms, id] : by_last_use) visit(id, cursors_.at(id).rows.charge.bytes());
 }
 
 CursorCounts CursorTable::counts(std::string_view index) const {

@@ -51,6 +51,20 @@ MemoryPriority priority_of_search_holder(search::EngineHolder::Kind kind) {
   return kind == Kind::build ? MemoryPriority::index_build : MemoryPriority::client;
 }
 
+// Against a query all cursors count as one holder, or abandoned ones would keep out larger queries.
+bool shed_idlest_cursor(search::Engine& engine, size_t query_bytes) {
+  std::vector<search::EngineHolder> cursors = engine.holders();
+  std::erase_if(cursors, [](const search::EngineHolder& one) {
+    return one.kind != search::EngineHolder::Kind::cursor ||
+           one.bytes < MemoryBudget::kSmallHolderBytes;
+  });
+  size_t bytes = 0;
+  for (const search::EngineHolder& cursor : cursors) bytes += cursor.bytes;
+  if (bytes <= query_bytes) return false;
+  cursors.front().shed();
+  return true;
+}
+
 search::WriterId writer_at(std::string_view address) {
   return search::WriterId{hash_bytes(address, {})};
 }
@@ -159,7 +173,9 @@ bool Indexing::take_memory(search::MemoryUse use, size_t bytes, size_t held) {
   const bool is_ordinary = held + bytes <= kOrdinarySearchBytes;
   if (use == search::MemoryUse::query) {
     // A query leaves room for one copy of what it holds, as a reply does.
-    if (budget.take(bytes + held)) return true;
+    do {
+      if (budget.take(bytes + held)) return true;
+    } while (shed_idlest_cursor(engine_, bytes + held));
     if (engine_.used_query_memory() + bytes <= kOrdinarySearchBytes / 2) return true;
   } else {
     if (QUORIS_FAULT_POINT(search::kIndexRefusalPoint)) return false;
