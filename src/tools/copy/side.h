@@ -1,8 +1,8 @@
 // Side: the source or the target of a copy, with a feed from each of its masters.
 //
-// Invariant: unless is_blind(), each selected key that has changed between listen() and the last poll() was
-// marked, or take_gap() has a reason. The exceptions are the consumer groups and IDs of streams,
-// and take_padding().
+// Invariant: unless is_blind(), each selected key that has changed between listen() and the last
+// poll() was marked, or take_gap() has a reason. The exceptions are the consumer groups and IDs of
+// streams, and take_padding().
 #pragma once
 
 #include <cstdint>
