@@ -20,7 +20,10 @@ constexpr std::string_view kCreate = "FT.CREATE i PREFIX 1 d: SCHEMA t TEXT";
 constexpr std::string_view kCount = "FT.SEARCH i common LIMIT 0 0";
 
 struct Searcher {
-  Searcher() { node.host().heap_bytes = 0; }
+  Searcher() {
+    node.host().heap_bytes = 0;
+    indexing().health().begin();  // a TestNode skips the loading of data
+  }
 
   // Runs inline commands as one pipeline, and returns the replies with blanks for line ends.
   std::string operator()(std::string_view lines) { return ask(client, lines); }
