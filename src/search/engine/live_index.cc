@@ -79,7 +79,7 @@ void LiveIndex::sweep(Work& work) {
 }
 
 void LiveIndex::put_scanned(const store::Entry& entry, Work& work) {
-  // Many indexes don't fit into the CPU's cache together, which doubles the cost of small documents.
+  // Many indexes don't fit into the CPU's cache, which doubles the cost of small documents.
   constexpr size_t kCachedBuildsMax = 32;
   constexpr size_t kQueuedEntryBytesMax = 512;
   const bool is_queued = workload_.building.members().size() > kCachedBuildsMax &&

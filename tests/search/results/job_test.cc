@@ -252,6 +252,14 @@ TEST_CASE("results: a query's TIMEOUT overrides the setting", "[search]") {
   CHECK(timeout_ms({"FT.SEARCH", "i", "*", "TIMEOUT", "9"}) == 9);
 }
 
+TEST_CASE("results: a KNN beside writes reads its documents once", "[search]") {
+  ResultsBench bench(200);
+  const Request request =
+      bench.parse("FT.SEARCH i '*=>[KNN 100 @v $q]' PARAMS 2 q AAAA DIALECT 2 LIMIT 0 100");
+  REQUIRE(bench.part(request, {}, 100, [&] { bench.write("k0"); }));
+  CHECK(bench.lookups == 100);
+}
+
 TEST_CASE("results: a page reads only its own documents", "[search]") {
   ResultsBench bench(60);
   for (const char* line :
