@@ -16,6 +16,7 @@
 #include "base/units.h"
 #include "cluster/data/replicator.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/indexing.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
 
@@ -184,12 +185,13 @@ class MemoryScenario final : public Scenario {
     for (size_t i = 0; i < world().nodes(); ++i) {
       server::Node* const node = world().machine(i).node();
       if (node == nullptr) continue;
-      size_t sum = 0;
+      const search::Engine& engine = node->storage().indexing().engine();
+      size_t sum = engine.status().memory - engine.dead_memory();
       for (const DbIndex db : node->storage().store().created()) {
         sum += node->storage().store().db(db).memory();
       }
       if (sum == node->storage().store().memory()) continue;
-      complain_once(fmt::format("node {} counts {} bytes of keys, but holds {}", i + 1,
+      complain_once(fmt::format("node {} counts {} bytes of keys and indexes, but holds {}", i + 1,
                                 node->storage().store().memory(), sum));
     }
   }
