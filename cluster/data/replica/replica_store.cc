@@ -1,8 +1,10 @@
 #include "cluster/data/replica/replica_store.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <iterator>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/field_codec.h"
@@ -256,14 +258,28 @@ void ReplicaStore::for_each_in(PartitionIndex partition, unsigned bits, uint32_t
   for_each_keyspace(partition, [&](DbIndex db, store::Keyspace& keyspace) {
     const DbIndex number = layout_.number_of(db);
     if (number != DbIndex{0} && QUORIS_PLANTED("data: a resync covers only database 0")) return;
+    // Entries are read in groups, so that their cache misses overlap.
+    std::array<const Entry*, kKeysOfScan> group{};
+    size_t count = 0;
+    const auto visit_group = [&] {
+      for (const Entry* entry : std::span(group).first(std::exchange(count, 0))) {
+        const uint64_t hash = keyspace.hashed(entry->key()).hash;
+        const uint32_t leaf = leaf_of(hash, bits);
+        if (leaf >= from && leaf < until) visit({{db, entry}, leaf, in_database(hash, number)});
+      }
+    };
+    const auto gather = [&](const Entry& entry) {
+      constexpr size_t kCacheLineBytes = 64;
+      __builtin_prefetch(&entry);
+      __builtin_prefetch(reinterpret_cast<const char*>(&entry) + kCacheLineBytes);
+      group[count++] = &entry;
+      if (count == group.size()) visit_group();
+    };
     uint64_t cursor = position_of(from, bits);
     do {
-      cursor = keyspace.scan(cursor, at_once, [&](const Entry& entry) {
-        const uint64_t hash = keyspace.hashed(entry.key()).hash;
-        const uint32_t leaf = leaf_of(hash, bits);
-        if (leaf >= from && leaf < until) visit({{db, &entry}, leaf, in_database(hash, number)});
-      });
+      cursor = keyspace.scan(cursor, at_once, std::cref(gather));
     } while (cursor != 0 && cursor < end);
+    visit_group();
   });
 }
 
