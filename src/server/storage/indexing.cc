@@ -91,6 +91,7 @@ void Indexing::end_turn() {
 }
 
 void Indexing::on_second(uint64_t now_ns) {
+  sequenced_writers_.on_second();
   if (storage_.is_loading()) return;
   if (is_used()) withdraw_failed_changes(now_ns);
   engine_.tick(static_cast<int64_t>(now_ns / kNsPerMs));
@@ -127,20 +128,20 @@ void Indexing::withdraw_failed_changes(uint64_t now_ns) {
   }
 }
 
-void Indexing::await_builds() {
-  engine_.refresh();
-  is_starting_ = engine_.is_building();
-}
-
 bool Indexing::wants_turn() const {
   return query_steps_ > 0 || (has_news_ && !storage_.is_loading());
 }
 
 void Indexing::note_deferred() { has_news_ = has_had_news_ = true; }
 
-search::WriterId Indexing::current_writer() {
+void Indexing::note_sequenced(std::string_view address, std::string_view key) {
+  if (!address.empty()) sequenced_writers_.add(key, writer_at(address));
+}
+
+search::WriterId Indexing::current_writer(std::string_view key) {
   if (!remote_writer_.empty()) return writer_at(remote_writer_);
-  return running_session_ ? search::WriterId{raw(running_session_())} : search::kNoWriter;
+  const search::WriterId session{running_session_ ? raw(running_session_()) : 0};
+  return session != search::kNoWriter ? session : sequenced_writers_.find(key);
 }
 
 bool Indexing::is_throttled(SessionId session) const {
@@ -193,7 +194,7 @@ bool Indexing::has_room_for(const search::DocumentCost& cost) {
   // A full node is slightly above its limit, and needs its indexes back after SWAPDB or FT.ALTER.
   // Writes are refused within the margin, so a node that serves them uses only a part of it.
   uint64_t limit = budget.data_limit_with_margin();
-  if (!is_starting_ && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);
+  if (!health_.is_starting() && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);
   return data + cost.kept <= limit && cost.kept + cost.working <= available_memory();
 }
 
@@ -232,7 +233,7 @@ void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
 }
 
 void Indexing::schedule_work() {
-  if (is_scheduled_ || !(is_starting_ || engine_.has_work())) return;
+  if (is_scheduled_ || !engine_.has_work()) return;
   is_scheduled_ = true;
   const uint64_t pause_us =
       QUORIS_FAULT_POINT("search: background work is slow") ? 2 * kUsPerMs : kIndexingPauseUs;
@@ -242,6 +243,9 @@ void Indexing::schedule_work() {
 void Indexing::work(const TimeShare& share) {
   is_scheduled_ = false;
   if (storage_.is_loading() || !runtime_.gate().allows(GateAction::run_requests)) return;
+  if (QUORIS_FAULT_POINT(engine_.is_building() ? search::kStalledBuildPoint
+                                               : search::kStalledLinkingPoint))
+    return;  // until the next write or second
   // Forwarded requests may wait for this work, and only a turn looks at them.
   if (engine_.has_throttled_writers() || engine_.is_building()) has_news_ = true;
   Clock& clock = runtime_.env().clock;
@@ -257,7 +261,7 @@ void Indexing::work(const TimeShare& share) {
     static_cast<void>(storage_.memory_limit().make_room());
     storage_.outbox().end_turn();
   }
-  if (is_starting_) await_builds();
+  health_.advance();
   schedule_work();
 }
 

@@ -14,7 +14,9 @@
 #include "base/ids.h"
 #include "base/time_share.h"
 #include "search/engine.h"
+#include "server/storage/index_health.h"
 #include "server/storage/memory_budget.h"
+#include "server/storage/sequenced_writers.h"
 
 namespace quoris::server {
 
@@ -49,6 +51,9 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
     Indexing& indexing_;
   };
 
+  // Says that the client at this address has written the key in a run of the sequencer.
+  void note_sequenced(std::string_view address, std::string_view key);
+
   // Sets the function that returns the session whose command runs, or 0.
   void set_session_source(std::function<SessionId()> source) {
     running_session_ = std::move(source);
@@ -76,17 +81,14 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   void end_turn();
   void on_second(uint64_t now_ns);
 
-  // Makes is_starting() true until no index is building. Called once the data is loaded.
-  void await_builds();
-
-  [[nodiscard]] bool is_starting() const { return is_starting_; }
+  [[nodiscard]] IndexHealth& health() { return health_; }
 
   // The index whose FT.ALTER this node has withdrawn within the last hour, if any.
   [[nodiscard]] const std::optional<std::string>& withdrawn() const { return withdrawn_; }
 
  private:
   void note_deferred() override;
-  [[nodiscard]] search::WriterId current_writer() override;
+  [[nodiscard]] search::WriterId current_writer(std::string_view key) override;
   [[nodiscard]] bool take_memory(search::MemoryUse use, size_t bytes, size_t held) override;
   [[nodiscard]] size_t available_memory() override;
   [[nodiscard]] bool has_room_for(const search::DocumentCost& cost) override;
@@ -106,6 +108,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   search::Engine engine_;
   std::function<SessionId()> running_session_;
   std::string_view remote_writer_;
+  SequencedWriters sequenced_writers_;
   uint64_t backlog_bytes_ = 0;
   size_t query_steps_ = 0;  // in this turn
   std::optional<std::string> withdrawn_;
@@ -113,7 +116,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   bool is_scheduled_ = false;
   bool has_news_ = false;  // the engine may have new work
   bool has_had_news_ = false;
-  bool is_starting_ = false;
+  IndexHealth health_{runtime_, *this};
 };
 
 }  // namespace quoris::server
