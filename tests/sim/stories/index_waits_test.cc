@@ -66,16 +66,19 @@ TEST_CASE("index waits: a split waits for a forwarded EXEC, and pauses nobody", 
     Connection& client = cluster.connect(kCoordinator);
     Connection& other = cluster.connect(kCoordinator);
     other.expect(kFill, "nil");
-    bool is_served = false;
+    bool is_served = true;
     cluster.with_fault_point("search: background work is slow", [&] {
       other.expect(kCreate, "OK");
       client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
       cluster.begin_split();
-      cluster.run();
-      other.send("INCR n");
-      is_served = other.has_reply();
+      for (int field = 0; field < 10 && is_served; ++field) {
+        other.send("FT.ALTER i SCHEMA ADD f" + std::to_string(field) + " TAG");
+        cluster.run();
+        is_served = other.has_reply() && other.replies() == "OK";
+      }
     });
     if (!is_served) return false;
+    other.expect("INCR n", "1");
     cluster.await_split();
     return client.replies() == "OK, QUEUED, QUEUED, 2 2000";
   });
