@@ -1,4 +1,4 @@
-// Replies that don't fit into the memory of the client's node: docs/internals/memory.md.
+// Replies and requests that don't fit at the client's node: docs/internals/memory.md.
 #include <catch2/catch.hpp>
 
 #include "base/units.h"
@@ -54,6 +54,25 @@ TEST_CASE("refused replies: only the client's node counts a refusal", "[sim][sto
   REQUIRE(counts.size() == 1);
   CHECK(counts.begin()->first.user == "default");
   CHECK(counts.begin()->second == 1);
+}
+
+TEST_CASE("forwarding: a sharded cache evicts its own keys for the copy", "[sim][stories]") {
+  ScriptedCluster cluster({.settings = {{"memory-limit", "1gb"},
+                                        {"maxmemory", "20mb"},
+                                        {"maxmemory-policy", "allkeys-lru"}},
+                           .has_large_items = true});
+  Connection& client = cluster.connect(kPrimaryX);
+  for (int i = 0; i < 14; ++i)
+    client.expect("SETRANGE {x}" + std::to_string(i) + " 999999 v", "1000000");
+  cluster.run(500);
+  const int evicted = client.info_field("evicted_keys");
+  client.expect("MULTI", "OK");
+  for (int i = 0; i < 30; ++i) client.expect("SET y " + std::string(50'000, 'v'), "QUEUED");
+  server::MemoryBudget& budget = cluster.world().machine(kPrimaryX).node()->storage().budget();
+  server::MemoryPromise ballast(budget);
+  ballast.set(budget.available() - server::kMiB);
+  CHECK(client.ask("EXEC").starts_with("OK OK"));
+  CHECK(client.info_field("evicted_keys") > evicted);
 }
 
 }  // namespace
