@@ -72,6 +72,8 @@ target_sources(server_tests PRIVATE cluster/control/control_world.cc)
 quoris_test(http LIBS quoris_http quoris_node quoris_sim_env)
 quoris_test(tools LIBS quoris_tools quoris_sim_env)
 quoris_test(sim LIBS quoris_sim quoris_sim_env)
+# Nodes gossip their memory use. With glibc, a grown string's size depends on earlier allocations.
+target_link_libraries(sim_tests PRIVATE quoris_allocator)
 quoris_test(net LIBS quoris_net)
 quoris_test(tls LIBS quoris_tls quoris_sim_env PkgConfig::libssl PkgConfig::libcrypto)
 quoris_test(fault DIR cluster/fault LIBS quoris_fault quoris_sim_env)
