@@ -128,8 +128,12 @@ class OnePartition(unittest.TestCase):
         self.plain("FT.ALIASADD all books")
         for wrong in ("COUNT 5", "DD COUNT 0", "DD COUNT x", "DD COUNT"):
             self.assertIn(b"Unknown", self.clients[1].raw(*words("FT.DROPINDEX all " + wrong)))
-        self.assertEqual(self.plain("FT.DROPINDEX all DD COUNT 5"), [b"books", 5])
-        self.assertEqual(self.multi("FT.DROP all COUNT 5", COUNT), [[b"books", 5], [BOOKS - 10]])
+        step = self.plain("FT.DROPINDEX all DD COUNT 5")
+        self.assertEqual(step[:2], [b"books", 5])
+        guarded = f"FT.DROP all COUNT 5 IFDIGEST {step[2].decode()}"
+        self.assertEqual(self.multi(guarded, COUNT), [step, [BOOKS - 10]])
+        self.plain("FT.ALTER books SCHEMA ADD shelf TAG")
+        self.assertIn(b"has changed", self.clients[1].raw(*words(guarded)))
         self.plain(f"FT.DROPINDEX all DD COUNT {BOOKS - 10}")
         self.assertEqual(self.multi("FT._LIST", "DBSIZE"), [[], 0])
 

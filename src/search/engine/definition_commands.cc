@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "command/args.h"
 #include "search/engine.h"
@@ -131,6 +132,15 @@ Result<std::vector<std::string>> documents_to_delete(command::DataContext& conte
                             context.is_replayed() ? nullptr : &engine->query_memory());
 }
 
+// Distinguishes an index from another that has taken its name between two steps of a drop.
+std::string definition_digest(const Schema& schema) {
+  uint64_t digest = 0;
+  for (const std::vector<std::string>& words : schema_commands(schema)) {
+    for (const std::string& word : words) digest = hash_bytes(word, HashSecret{digest});
+  }
+  return std::to_string(digest);
+}
+
 // Returns true if no document is left. Otherwise it has replied.
 bool delete_documents(command::DataContext& context, const std::shared_ptr<const Schema>& schema,
                       size_t count) {
@@ -147,9 +157,10 @@ bool delete_documents(command::DataContext& context, const std::shared_ptr<const
       }
     }
     if (keys->size() <= count) return true;
-    context.reply().array(2);
+    context.reply().array(3);
     context.reply().bulk(schema->name);
     context.reply().integer(static_cast<int64_t>(count));
+    context.reply().bulk(definition_digest(*schema));
     return false;
   });
 }
@@ -162,6 +173,9 @@ void drop_definition(command::DataContext& context, IfDone if_done, bool deletes
   const Result<DropOptions> options = parse_drop(context.arguments(), deletes_by_default);
   if (!options) return context.reply().error(options.error().message);
   if (!may_define(context, *schema)) return;
+  if (options->digest && options->digest != definition_digest(*schema)) {
+    return context.reply().error("ERR the definition of the index has changed during the drop");
+  }
   if (options->deletes_documents && !delete_documents(context, schema, options->count)) return;
   catalog.remove(schema->name);
   commit_catalog(context, catalog, {{std::string("FT._DROPINDEXIFX"), schema->name}});

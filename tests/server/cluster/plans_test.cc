@@ -241,8 +241,8 @@ TEST_CASE("drop plan: the steps stay with one index, and adapt their size", "[se
   planning.answer({too_large});
   CHECK(planning.sent() == Strings{"4: FT.DROP alias COUNT 1024"});
   planning.answer({too_large});
-  planning.answer({"*2\r\n$5\r\nbooks\r\n:512\r\n"});
-  CHECK(planning.sent() == Strings{"4: FT.DROP books COUNT 521"});
+  planning.answer({"*3\r\n$5\r\nbooks\r\n:512\r\n$2\r\n77\r\n"});
+  CHECK(planning.sent() == Strings{"4: FT.DROP books COUNT 521 IFDIGEST 77"});
   planning.answer({"-NOPRIMARY nothing was done\r\n"});
   CHECK(planning.reply().starts_with("-UNCERTAIN some documents"));
 }

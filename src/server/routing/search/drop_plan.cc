@@ -30,11 +30,11 @@ class IndexDropPlan final : public Plan {
     if (reply.text == command::errors::kSequencedTooLarge && count_ > 1) {
       count_ /= 2;
     } else if (!reply.items.empty()) {
-      has_deleted_ = true;
+      digest_ = reply.items.back().text;
       // The client may have named an alias, which can move to another index.
       if (!QUORIS_PLANTED("search: a drop follows its alias")) words_[1] = reply.items[0].text;
       count_ += 1 + count_ / kGrowthDivisor;
-    } else if (has_deleted_ && response.is_error()) {
+    } else if (!digest_.empty() && response.is_error()) {
       return step::Reply{"-UNCERTAIN some documents were deleted, and then a step failed: " +
                          response.reply.substr(1)};
     } else {
@@ -43,6 +43,7 @@ class IndexDropPlan final : public Plan {
     const std::string count = std::to_string(count_);
     std::vector<std::string_view> words(words_.begin(), words_.end());
     words.insert(words.end(), {"COUNT", count});
+    if (!digest_.empty()) words.insert(words.end(), {"IFDIGEST", digest_});
     request_.command.content = encode_command(context.client, words, context.client.bound_by);
     return send_one(request_);
   }
@@ -55,7 +56,7 @@ class IndexDropPlan final : public Plan {
   Request request_;
   std::vector<std::string> words_;
   size_t count_ = 2 * kFirstCount;
-  bool has_deleted_ = false;
+  std::string digest_;  // of the definition; empty until a step has deleted documents
 };
 
 }  // namespace
