@@ -37,6 +37,7 @@ RELEASED = {
 FAULTS = {
     **{f"Quoris{alert}": {f'quoris_condition{{name="{name}"}}': 1}
        for alert, name in RELEASED.items()},
+    "QuorisBackupRefused": {'quoris_condition{name="backup-refused"}': 1},  # a notice
     "QuorisDown": {"up": 0},
     "QuorisSystemMemoryHigh": {"redis_memory_used_rss_bytes": 950},
     "QuorisFollowerLost": {"quoris_followers": "2+0x5 1+0"},
