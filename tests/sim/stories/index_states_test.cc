@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "cluster/member/replication.h"
 #include "search/memory_account.h"
 #include "server/storage/indexing.h"
 #include "sim/clients/scripted_client.h"

@@ -14,7 +14,7 @@ namespace quoris::sim::stories::lost_data_test {
 namespace {
 
 // These hold most replicas of x, but no majority of the votes.
-const Roles kHolders = {kPrimaryX, kPrimaryY};
+const Roles lost_holders = {kPrimaryX, kPrimaryY};
 
 struct Site {
   Site()
@@ -34,9 +34,9 @@ struct Site {
 
   void empty_the_holders(const std::string& policy) {
     client.expect("CONFIG SET on-data-loss " + policy, "OK");
-    cluster.kill(kHolders);
+    cluster.kill(lost_holders);
     client.expect("CLUSTER REBALANCE RESUME", "OK");
-    for (const Role node : kHolders) {
+    for (const Role node : lost_holders) {
       machine(node).wipe();
       cluster.start(node);
     }
@@ -112,8 +112,8 @@ TEST_CASE("lost data: the map has a power cut's loss before the epoch begins", "
 TEST_CASE("lost data: damaged nodes rejoin after the FORCE that they needed", "[sim][stories]") {
   tell("loss: FORCE bans a node that waits to rejoin", [] {
     Site site;
-    site.cluster.kill(kHolders);
-    for (const Role node : kHolders) {
+    site.cluster.kill(lost_holders);
+    for (const Role node : lost_holders) {
       Machine& machine = site.machine(node);
       REQUIRE(machine.disk().remove(persistence::join(Machine::kDirectory, raft::kStateName)));
       machine.expect_rejoin();
@@ -121,11 +121,11 @@ TEST_CASE("lost data: damaged nodes rejoin after the FORCE that they needed", "[
     }
     site.cluster.run(5'000);
     site.client.expect("CLUSTER REBALANCE RESUME", "OK");
-    for (const Role node : kHolders) {
+    for (const Role node : lost_holders) {
       site.client.expect("CLUSTER REMOVE " + site.machine(node).node_name() + " FORCE", "OK");
     }
     site.cluster.run(8'000);
-    return site.serves() && raw(site.map().next_number) == kRoles + kHolders.size() + 1;
+    return site.serves() && raw(site.map().next_number) == kRoles + lost_holders.size() + 1;
   });
 }
 

@@ -130,9 +130,9 @@ class Adopter {
       if (value == nullptr) continue;
       if (*value == declared.value) {
         ++count;
-      } else if (declarer.member->state == topology::MemberState::down
-                     ? !QUORIS_PLANTED("declared: a death completes a rollout")
-                     : !QUORIS_PLANTED("declared: a majority overrules a running member")) {
+      } else if (declarer.member->state == topology::MemberState::down) {
+        if (!QUORIS_PLANTED("declared: a death completes a rollout")) return false;
+      } else if (!QUORIS_PLANTED("declared: a majority overrules a running member")) {
         return false;
       }
     }
