@@ -217,18 +217,18 @@ TEST_CASE("snapshot: a slow disk makes the walk wait", "[persistence]") {
 }
 
 void add_huge_entries(SnapshotBench& bench) {
-  constexpr DbIndex kDb{0};
+  constexpr DbIndex kHugeDb{0};
   std::string huge(3'000'000, 'h');
   for (size_t at = 0; at < huge.size(); at += 1000) huge[at] = static_cast<char>(at / 1000);
   for (const std::string& element : {std::string("first"), huge, std::string("17")}) {
-    bench.push(kDb, "list", element);
-    bench.add(kDb, "set", element);
-    bench.push(kDb, huge + "list", element);
+    bench.push(kHugeDb, "list", element);
+    bench.add(kHugeDb, "set", element);
+    bench.push(kHugeDb, huge + "list", element);
   }
-  bench.add(kDb, huge + "set", "member");
-  bench.set(kDb, huge + "integer", "-300");
-  bench.set(kDb, huge + "empty", "");
-  bench.set(kDb, huge + "string", huge);
+  bench.add(kHugeDb, huge + "set", "member");
+  bench.set(kHugeDb, huge + "integer", "-300");
+  bench.set(kHugeDb, huge + "empty", "");
+  bench.set(kHugeDb, huge + "string", huge);
 }
 
 SnapshotWriter::Options options_without_memory() {
