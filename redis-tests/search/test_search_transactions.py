@@ -132,7 +132,7 @@ class OnePartition(unittest.TestCase):
         self.assertEqual(step[:2], [b"books", 5])
         guarded = f"FT.DROP all COUNT 5 IFDIGEST {step[2].decode()}"
         self.assertEqual(self.multi(guarded, COUNT), [step, [BOOKS - 10]])
-        self.plain("FT.ALTER books SCHEMA ADD shelf TAG")
+        self.plain("FT.ALTER books SCHEMA ADD publisher TAG")
         self.assertIn(b"has changed", self.clients[1].raw(*words(guarded)))
         self.plain(f"FT.DROPINDEX all DD COUNT {BOOKS - 10}")
         self.assertEqual(self.multi("FT._LIST", "DBSIZE"), [[], 0])
