@@ -1,6 +1,7 @@
 #include "server/storage/defragmentation.h"
 
 #include <catch2/catch.hpp>
+#include <functional>
 
 #include "base/units.h"
 #include "tests/server/node_fixture.h"
@@ -14,6 +15,7 @@ class Places final : public Relocator {
   explicit Places(AllocatorStats& stats) : stats_(stats) {}
 
   void* new_place(void* /*at*/, size_t size) override {
+    on_look();
     return are_bad ? ::operator new(size) : nullptr;
   }
 
@@ -23,6 +25,7 @@ class Places final : public Relocator {
   }
 
   bool are_bad = false;
+  std::function<void()> on_look = [] {};
 
  private:
   AllocatorStats& stats_;
@@ -88,6 +91,27 @@ TEST_CASE("defragmentation: after a pass that helped the next one waits for wast
     CHECK(f.works_within_s(2));
     CHECK_FALSE(f.works_within_s(5));
   }
+}
+
+TEST_CASE("defragmentation: it doesn't pause while waste grows towards the limit", "[server]") {
+  const bool is_near_limit = GENERATE(true, false);
+  const bool grows = GENERATE(true, false);
+  Fixture f;
+  f.node.give_flag("memory-limit", is_near_limit ? "256mb" : "40gb");
+  f.node.node().storage().budget().update();
+  sim::SimClock& clock = f.node.clock();
+  std::vector<uint64_t> looks_us;
+  f.places.on_look = [&] {
+    looks_us.push_back(clock.now_us());
+    clock.advance_to(clock.now_us() + 10);
+  };
+  f.waste(200);
+  f.node.node().storage().defragmentation().begin_if_due(f.node.host().allocator);
+  if (grows) f.waste(201);
+  REQUIRE(f.works_within_s(1));
+  REQUIRE(looks_us.size() >= 1000);
+  const bool has_paused = looks_us.back() - looks_us.front() > 20 * looks_us.size();
+  CHECK(has_paused == (!is_near_limit || !grows));
 }
 
 }  // namespace

@@ -35,7 +35,8 @@ constexpr SettingRow kProcessMemoryRows[] = {
     {.name = "active-defrag-cycle-max",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::active_defrag_cycle_max, .low = 1, .high = 99},
-     .help = "Maximum percentage of time spent on defragmentation, in slices of a millisecond."},
+     .help = "Maximum percentage of time spent on defragmentation, in slices of a millisecond. "
+             "It takes more while fragmentation grows towards `memory-limit`."},
 };
 
 }  // namespace

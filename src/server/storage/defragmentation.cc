@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/memory_guard.h"
+#include "base/units.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -18,6 +20,21 @@ constexpr uint64_t kWorthOneIn = 100;
 constexpr int64_t kRestUs = 60'000'000;
 // A rest is over at once when the waste has grown by one in so many.
 constexpr uint64_t kGrownOneIn = 4;
+
+// When large values evict small ones, each write takes new pages and empties none. Pages become
+// free only late in a pass, so near the limit the pass must keep pace with the writes.
+uint64_t extra_defrag_slices(const AllocatorStats& before, const AllocatorStats& now,
+                             uint64_t available) {
+  // A slice walks about 256 KiB of small keys, so a pass ends before they have grown by a sixteenth.
+  constexpr uint64_t kGrowthPerSlice = kMiB / 64;
+  // Clients and heartbeats wait for all of them.
+  constexpr uint64_t kExtraSlicesMax = 30;
+  if (now.fragmentation() < available / 2) return 0;
+  // Deletes add waste but no pages, and new data adds pages but no waste.
+  const uint64_t growth = std::min(net_growth(now.active, before.active),
+                                   net_growth(now.fragmentation(), before.fragmentation()));
+  return std::min(growth / kGrowthPerSlice, kExtraSlicesMax);
+}
 
 }  // namespace
 
@@ -59,7 +76,6 @@ void Defragmentation::slice(const TimeShare& share) {
   }
   spent_ns_ += took;
   if (pass_ended) end_of_pass();
-  if (running_) schedule(took);
 }
 
 void Defragmentation::begin_pass(uint64_t waste) {
@@ -85,7 +101,17 @@ void Defragmentation::end_of_pass() {
 void Defragmentation::schedule(uint64_t worked_ns) {
   const auto share = static_cast<uint64_t>(runtime_.values().active_defrag_cycle_max);
   const uint64_t pause_us = worked_ns / 1000 * (kPercent - share) / share;
-  TimeShare::schedule(runtime_.env(), pause_us, [this](const TimeShare& next) { slice(next); });
+  const AllocatorStats before = runtime_.host().allocator_stats();
+  TimeShare::schedule(runtime_.env(), pause_us, [this, before](const TimeShare& next) {
+    uint64_t extra = extra_defrag_slices(before, runtime_.host().allocator_stats(),
+                                         storage_.budget().available());
+    const uint64_t earlier_ns = spent_ns_;
+    slice(next);
+    const uint64_t regular_ns = spent_ns_ - earlier_ns;
+    const bool is_urgent = extra > 0;
+    for (; extra > 0 && running_; --extra) slice(next);
+    if (running_) schedule(is_urgent ? 0 : regular_ns);
+  });
 }
 
 }  // namespace quoris::server
