@@ -434,7 +434,10 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
                           (!may_pass || seed->backoff.attempts >= kQuietAttempts);
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {
-      env_.log.write(LogLevel::warning,
+      // Seed lists outlive machines, and one seed is enough to find the cluster.
+      const bool has_other_seed = std::ranges::any_of(
+          seeds_, [&](const Seed& each) { return &each != &*seed && each.peer.has_value(); });
+      env_.log.write(may_pass && has_other_seed ? LogLevel::notice : LogLevel::warning,
                      "The seed {} does not answer as a node: {}. Check that it is running, and "
                      "that the seed names its cluster port, not its client port",
                      address, why_no_answer(reason));

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/conditions/table.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
@@ -105,6 +106,7 @@ void Control::make_member(raft::StoredState state) {
   proposals_.own().begin_boot(self_.file.boot);
   leases_.begin_boot();
   phase_ = Phase::member;
+  context_.conditions.clear(Condition::joining);
 }
 
 void Control::start() {
@@ -193,6 +195,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
 
 void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   if (link != bus::LinkKind::control) return;
+  context_.conditions.clear(Condition::no_majority);
   bootstrap_.joiner().ask_soon();
   if (const topology::Member* member = peers_.member_of(peer)) {
     health_.stop_relaying(member->number, Relaying::control);

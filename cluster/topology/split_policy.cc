@@ -10,6 +10,7 @@
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
@@ -63,7 +64,9 @@ std::string why_unsplit(const ClusterMap& map) {
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
-    if (is_waiting_newcomer(map, pair.newcomer)) {
+    const bool heals =
+        supports(map, Feature::healing) && healing_delay_us(map, kHealAfterSetting) > 0;
+    if (heals || is_waiting_newcomer(map, pair.newcomer)) {
       return fmt::format("{} replaces {}, which is down", map.find(pair.newcomer)->name,
                          replaced.name);
     }

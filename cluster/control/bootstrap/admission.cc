@@ -99,11 +99,11 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
               "directory; start it with an empty data directory to join as a new node",
               peer.node.name, raw(holder->number), holder->name)};
     }
-    return Notice{
-        .reason = Refusal::removed,
-        .text = fmt::format(
-            "node {} was removed from the cluster; start it with an empty data directory to rejoin",
-            raw(peer.node.number))};
+    return Notice{.reason = Refusal::removed,
+                  .text = fmt::format(
+                      "node {} was removed from the cluster, or replaced since this directory was "
+                      "written; start it with an empty data directory to rejoin",
+                      raw(peer.node.number))};
   }
   return admit_new_node(peer);
 }

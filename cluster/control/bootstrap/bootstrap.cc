@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/assert.h"
+#include "base/conditions/table.h"
 #include "base/text.h"
 #include "cluster/bus/mac.h"
 #include "cluster/control/bootstrap/backup_marker.h"
@@ -224,6 +225,12 @@ Bootstrap::Progress Bootstrap::on_join_answer(const bus::Sender& from, const Joi
 
 Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) {
   seeds_.on_refused(report);
+  if (report.began_here && report.notice.reason == bus::Refusal::secret) {
+    const Condition wait =
+        context_.phase == Phase::joining ? Condition::joining : Condition::no_majority;
+    context_.conditions.raise(wait, fmt::format("{}: its cluster-secret differs from a peer's",
+                                                condition_row(wait).cause));
+  }
   // A node may be one of its own seeds, but should not be the only one.
   const bool is_self = report.notice.reason == bus::Refusal::itself;
   if (is_self && (seeds_.is_active() || self_.file.contacts.size() > 1)) return ok();

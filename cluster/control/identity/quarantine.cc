@@ -94,7 +94,7 @@ bool Quarantine::run() {
 }
 
 std::string Quarantine::cluster_obstacle() const {
-  if (answers_.empty()) return "no member of release 0.5.0 or later has answered";
+  if (answers_.empty()) return "no member has answered yet";
   const auto rank = [](const auto& entry) {
     return std::pair(entry.second.map_version, entry.second.witnesses.size());
   };

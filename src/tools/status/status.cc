@@ -66,6 +66,11 @@ Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report
   const Result<resp::Value> nodes = server.query({"NODES", "FULL"});
   if (!nodes) return nodes.error();
   const Result<resp::Value> plan = server.query({"CLUSTER", "PLAN"});
+  // The verdict already says why the node is no member.
+  if (!plan && has_verdict && report.health == Health::unavailable &&
+      plan.error().message.find("has not joined") != std::string::npos) {
+    return ok();
+  }
   if (!plan) return plan.error();
   if (!has_verdict) judge_older_cluster(*nodes, *plan, report);
   describe_plan(*nodes, *plan, report);

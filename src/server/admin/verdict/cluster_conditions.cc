@@ -118,6 +118,24 @@ void infer_replicas_in_sync(const topology::ClusterMap& map, PlanStatus& shown) 
   }
 }
 
+// Says why a cluster with nothing to move or to resync is not settled.
+std::string unsettled_cause(const topology::ClusterMap& map, const PlanStatus& shown) {
+  const auto held = topology::holdings(map);
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    const topology::Member& member = map.members[i];
+    if (held[i].replica > 0 && topology::contains(shown.suspects, member.number))
+      return member.name + " doesn't answer";
+    const member::MemberDetails& details = shown.details[i];
+    if (held[i].primary > 0 && (!details.behind || details.map_version != raw(map.version)))
+      return member.name + " has not reported its replicas yet";
+  }
+  for (const topology::Member& member : map.members) {
+    if (topology::is_degraded(map, member.number)) return member.name + " is DEGRADED";
+    if (is_waiting_newcomer(map, member.number)) return member.name + " has just joined";
+  }
+  return "see NODES and CLUSTER PLAN";
+}
+
 void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict& verdict) {
   const topology::SplitStatus split = topology::split_status(map);
   if (!split.detail.empty() && split.state != "unsplit") {
@@ -140,7 +158,7 @@ void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict&
                             shown.moves.is_paused ? "rebalancing is paused" : "see CLUSTER PLAN"));
   } else if (!verdict.has(Condition::splitting)) {
     verdict.add(Condition::not_settled,
-                "not settled (a node is not healthy, or has not reported its replicas yet)");
+                fmt::format("not settled ({})", unsettled_cause(map, shown)));
   }
 }
 

@@ -55,8 +55,11 @@ void find_disk_faults(Modules& node, RaisedConditions& found) {
 void find_standing(Modules& node, const member::Member& cluster, RaisedConditions& found) {
   SharedData* const shared = node.shared_data;
   if (shared == nullptr ? cluster.has_lease() : shared->replication().is_ready()) return;
-  if (!cluster.has_lease() && !cluster.is_held_back() && !cluster.reaches_majority())
-    return found.raise(Condition::no_majority);
+  if (!cluster.has_lease() && !cluster.is_held_back() && !cluster.reaches_majority()) {
+    const auto& raised = node.runtime.conditions().all();
+    const auto cause = raised.find(Condition::no_majority);
+    return found.raise(Condition::no_majority, cause == raised.end() ? "" : cause->second);
+  }
   if (node.storage.is_loading()) return;
   const bool blames_disk = found.has(Condition::disk_failing) || found.has(Condition::disk_full);
   if (!cluster.has_lease()) {
@@ -228,6 +231,8 @@ Condition memory_full_condition(Modules& node) {
 
 RaisedConditions node_conditions(Modules& node) {
   RaisedConditions found = node.runtime.conditions();
+  // The control plane only supplies a likely cause. find_standing() decides.
+  found.clear(Condition::no_majority);
   node.runtime.edge().run_unmetered([&node, &found] {
     find_gate_reasons(node.runtime.gate(), found);
     find_phase(node, found);
