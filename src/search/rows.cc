@@ -73,8 +73,10 @@ constexpr auto kCreate = std::array{kIndex,
 constexpr auto kAlter =
     std::array{kIndex, word("schema", "SCHEMA"), word("add", "ADD"), kDefinitions};
 constexpr Argument kDropCount = option("COUNT", "count", ArgumentType::integer);
-constexpr auto kDropIndex = std::array{kIndex, optional_word("dd", "DD"), kDropCount};
-constexpr auto kDrop = std::array{kIndex, optional_word("keepdocs", "KEEPDOCS"), kDropCount};
+constexpr Argument kDropDigest = option("IFDIGEST", "digest", ArgumentType::string);
+constexpr auto kDropIndex = std::array{kIndex, optional_word("dd", "DD"), kDropCount, kDropDigest};
+constexpr auto kDrop =
+    std::array{kIndex, optional_word("keepdocs", "KEEPDOCS"), kDropCount, kDropDigest};
 constexpr auto kAliasAndIndex = std::array{kAlias, kIndex};
 constexpr auto kAliasOnly = std::array{kAlias};
 
