@@ -25,7 +25,7 @@ constexpr uint64_t kGrownOneIn = 4;
 // free only late in a pass, so near the limit the pass must keep pace with the writes.
 uint64_t extra_defrag_slices(const AllocatorStats& before, const AllocatorStats& now,
                              uint64_t available) {
-  // A slice walks about 256 KiB of small keys, so a pass ends before they have grown by a sixteenth.
+  // A slice walks about 256 KiB of small keys, so a pass ends within 6% of growth.
   constexpr uint64_t kGrowthPerSlice = kMiB / 64;
   // Clients and heartbeats wait for all of them.
   constexpr uint64_t kExtraSlicesMax = 30;
