@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/host_port.h"
+#include "cluster/topology/degraded.h"
 #include "tests/server/cluster/cluster_views_by_hand.h"
 #include "tests/server/cluster/parsed_reply.h"
 
@@ -176,6 +177,19 @@ TEST_CASE("RING KEY: slot, partition, epoch, who holds it and who is to", "[serv
   const Value moving = parsed(ask(Protocol::resp2));
   REQUIRE(field(moving, "coming").items.size() == 1);
   CHECK(field(moving, "coming").items[0].text == "node3 10.0.0.3:7001");
+}
+
+TEST_CASE("PLAN: the mark of a dead member without replicas does not matter", "[server]") {
+  TestCluster cluster;
+  cluster.join();
+  cluster.must(topology::mark_degraded(NodeNumber{2}, topology::Degradation::flapping));
+  const auto is_settled = [&cluster] {
+    const member::MemberDetails in_sync{.map_version = raw(cluster.map.version), .behind = 0};
+    return plan_state(cluster.map, {.details = {in_sync, in_sync}, .is_in_touch = true}).is_settled;
+  };
+  CHECK_FALSE(is_settled());
+  cluster.set_state(NodeNumber{2}, topology::MemberState::down);
+  CHECK(is_settled());
 }
 
 TEST_CASE("PLAN: settled when every copy is there and in line", "[server]") {

@@ -201,8 +201,9 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
     if (is_needed && !is_up) are_all_up = false;
     if (is_up && is_waiting_newcomer(map, member.number)) are_all_up = false;
     // A slow member is a dependable replica, and may be slow for good because it is far away.
+    // A dead member keeps its mark, also after it has been replaced.
     const topology::Degradation reason = degradation_of(map, member.number);
-    if (reason != topology::Degradation::none && reason != topology::Degradation::slow) {
+    if (is_up && reason != topology::Degradation::none && reason != topology::Degradation::slow) {
       are_all_up = false;
     }
     if (map.members[i].state == topology::MemberState::down) state.down += holdings[i].replica;

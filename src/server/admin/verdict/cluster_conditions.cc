@@ -130,6 +130,7 @@ std::string unsettled_cause(const topology::ClusterMap& map, const PlanStatus& s
       return member.name + " has not reported its replicas yet";
   }
   for (const topology::Member& member : map.members) {
+    if (!topology::can_be_primary(map, member.number)) continue;
     if (topology::is_degraded(map, member.number)) return member.name + " is DEGRADED";
     if (is_waiting_newcomer(map, member.number)) return member.name + " has just joined";
   }
