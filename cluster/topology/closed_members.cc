@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/healing.h"
 
 namespace quoris::topology {
 
@@ -16,6 +17,7 @@ namespace {
 // Not among kMemberSettingPrefixes, because 0.5.0 must compute the same map.
 constexpr std::string_view kClosedPrefix = "closed-node-";
 constexpr std::string_view kUnfitPrefix = "unfit-node-";
+constexpr std::string_view kDeferralName = "balancing-deferred";
 
 std::string placement_mark_name(std::string_view prefix, NodeNumber node) {
   return std::string(prefix) + std::to_string(raw(node));
@@ -69,6 +71,20 @@ bool is_excluded(const ClusterMap& map, NodeNumber node) {
   });
   return others >= map.replication_wanted ||
          QUORIS_PLANTED("healing: an unfit member is excluded although it is needed");
+}
+
+bool is_balancing_deferred(const ClusterMap& map) {
+  return has_deferral_mark(map) && has_displaced_replicas(map);
+}
+
+bool has_deferral_mark(const ClusterMap& map) {
+  return map.find_setting(kDeferralName) != nullptr && supports(map, Feature::safe_healing);
+}
+
+SetSetting mark_deferral(bool defers) {
+  SetSetting change{.name = std::string(kDeferralName), .value = std::nullopt};
+  if (defers) change.value = "yes";
+  return change;
 }
 
 std::vector<MapChange> forget_closed_members(const ClusterMap& map) {

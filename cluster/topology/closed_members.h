@@ -4,6 +4,8 @@
 //   unfit    It has been of no use for `heal-after`, although it runs or keeps returning. Its
 //            replicas and its vote move away, but it doesn't depart, so it is never forgotten.
 //
+// A third mark defers all balancing, while only the replicas that must move have room.
+//
 // Only plans read the marks. Applying a map change never depends on them. Pure.
 #pragma once
 
@@ -32,6 +34,11 @@ inline constexpr std::string_view kLacksDisk = "disk space";
 
 // The member is marked as unfit, and enough others remain for the replication factor.
 [[nodiscard]] bool is_excluded(const ClusterMap& map, NodeNumber node);
+
+// The mark has an effect only while a departing or excluded member holds replicas.
+[[nodiscard]] bool is_balancing_deferred(const ClusterMap& map);
+[[nodiscard]] bool has_deferral_mark(const ClusterMap& map);
+[[nodiscard]] SetSetting mark_deferral(bool defers);
 
 // Removes the marks of former members.
 [[nodiscard]] std::vector<MapChange> forget_closed_members(const ClusterMap& map);

@@ -18,6 +18,7 @@
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/rejoin.h"
+#include "cluster/topology/ring.h"
 #include "cluster/topology/split.h"
 
 namespace quoris::topology {
@@ -119,6 +120,12 @@ bool has_replicas_to_vacate(const ClusterMap& map) {
   return std::ranges::any_of(map.members, [&map](const Member& member) {
     return (is_vacated(map, member) || is_excluded(map, member.number)) &&
            holds_replicas(map, member.number);
+  });
+}
+
+bool has_displaced_replicas(const ClusterMap& map) {
+  return std::ranges::any_of(map.members, [&map](const Member& member) {
+    return !is_placed(map, member) && holds_replicas(map, member.number);
   });
 }
 

@@ -27,6 +27,9 @@ inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 // A vacated or excluded member still has replicas.
 [[nodiscard]] bool has_replicas_to_vacate(const ClusterMap& map);
 
+// The same, or a member that leaves or is removed still has some.
+[[nodiscard]] bool has_displaced_replicas(const ClusterMap& map);
+
 // --- newcomers ----------------------------------------------------------------------------------
 
 // The marks that a joining member needs before its state changes.

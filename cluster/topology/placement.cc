@@ -18,6 +18,7 @@ Placement::Placement(const ClusterMap& map, size_t limit)
   for (size_t partition = 0; partition < holders_.size() && !is_full(); ++partition) {
     if (!is_fixed(partition)) complete(partition);
   }
+  if (is_balancing_deferred(map)) return;
   balance_loads();
   spread_all();
 }

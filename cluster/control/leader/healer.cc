@@ -14,7 +14,6 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
-#include "cluster/topology/ring.h"
 
 namespace quoris::control {
 
@@ -71,12 +70,8 @@ bool Healer::expects_replacement(const HealingFacts& facts) const {
     return facts.view.look(node).down_us < kReplaceAfterUs + kHealingRetryUs &&
            holds_replicas(map, node);
   };
-  const auto needs_moves = [&map](const topology::Member& member) {
-    return !is_placed(map, member) && holds_replicas(map, member.number);
-  };
   return std::ranges::any_of(newcomers_, may_replace) &&
-         std::ranges::any_of(dead_members(facts, 1), is_due_soon) &&
-         std::ranges::none_of(map.members, needs_moves) &&
+         std::ranges::any_of(dead_members(facts, 1), is_due_soon) && !has_displaced_replicas(map) &&
          !QUORIS_PLANTED("healing: balancing precedes a replacement");
 }
 

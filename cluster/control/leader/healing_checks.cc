@@ -97,7 +97,7 @@ VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumb
     return {.obstacle = fmt::format("only {} healthy members remain for {} replicas", healthy,
                                     map.replication_wanted)};
   }
-  const auto [closed, plan] = RoomEstimate(after, facts.view).fit_plan();
+  const auto [closed, plan, defers_balancing] = RoomEstimate(after, facts.view).fit_plan();
   const bool has_alternative =
       plan.blocked == 0 && supports(map, topology::Feature::safe_healing) &&
       std::ranges::none_of(after.partitions,

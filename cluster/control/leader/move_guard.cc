@@ -27,8 +27,9 @@ std::vector<topology::MapChange> MoveGuard::review(const HealingFacts& facts) {
   review_us_ = facts.now_us + kRoomReviewUs;
   const topology::ClusterMap& map = facts.map;
   const auto is_marked = [&map](const auto& member) { return is_closed(map, member.number); };
+  const bool has_marks = std::ranges::any_of(map.members, is_marked) || has_deferral_mark(map);
   if (!supports(map, topology::Feature::safe_healing) ||
-      (std::ranges::none_of(map.members, is_marked) && moves_under_way(map) == 0)) {
+      (!has_marks && moves_under_way(map) == 0)) {
     plan_obstacle_.clear();
     return {};
   }
@@ -99,6 +100,8 @@ std::vector<topology::MapChange> MoveGuard::update_marks(const HealingFacts& fac
     if (resource == closed_for(map, member.number)) continue;
     changes.emplace_back(topology::mark_closed(member.number, resource));
   }
+  if (fitting.defers_balancing != has_deferral_mark(map))
+    changes.emplace_back(topology::mark_deferral(fitting.defers_balancing));
   // A member that merely has less than its share, or is passed over, needs no attention.
   if (fitting.plan.blocked == 0 && map.replication_in_force >= map.replication_wanted) {
     if (has_replicas_to_vacate(map)) fitting.closed.clear();

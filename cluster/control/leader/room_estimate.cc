@@ -202,14 +202,29 @@ std::optional<RoomShortage> RoomEstimate::shortage(const Node& node,
 
 // --- plans ---------------------------------------------------------------------------------------
 
+// A newcomer that can't hold its whole share may still hold the replicas of the member it replaces.
 RoomEstimate::Fitting RoomEstimate::fit_plan() const {
-  topology::ClusterMap supposed = map_;
-  const auto mark = [&supposed](NodeNumber node, std::string_view resource) {
-    static_cast<void>(topology::apply(supposed, LogIndex{raw(supposed.version) + 1},
-                                      topology::mark_closed(node, resource)));
+  const auto stalled = [](const Fitting& one) {
+    return one.plan.blocked + one.plan.cancels.size();
   };
-  for (const auto& [number, node] : nodes_) mark(number, {});
-  Fitting fitting;
+  Fitting balanced = close_until_fitting(false);
+  if (stalled(balanced) == 0 || balanced.closed.empty() || !has_displaced_replicas(map_) ||
+      !supports(map_, topology::Feature::safe_healing) ||
+      QUORIS_PLANTED("healing: balancing takes the room of a replacement")) {
+    return balanced;
+  }
+  Fitting deferred = close_until_fitting(true);
+  return std::move(stalled(deferred) < stalled(balanced) ? deferred : balanced);
+}
+
+RoomEstimate::Fitting RoomEstimate::close_until_fitting(bool defers_balancing) const {
+  topology::ClusterMap supposed = map_;
+  const auto suppose = [&supposed](const topology::MapChange& change) {
+    static_cast<void>(topology::apply(supposed, LogIndex{raw(supposed.version) + 1}, change));
+  };
+  suppose(topology::mark_deferral(defers_balancing));
+  for (const auto& [number, node] : nodes_) suppose(topology::mark_closed(number, {}));
+  Fitting fitting{.defers_balancing = defers_balancing};
   for (bool has_closed = true; std::exchange(has_closed, false);) {
     fitting.plan = make_plan(supposed);
     for (const auto& [number, node] : nodes_) {
@@ -218,7 +233,7 @@ RoomEstimate::Fitting RoomEstimate::fit_plan() const {
           node, partitions_after(map_, fitting.plan.moves, number), percent_allowed(number));
       if (!lack) continue;
       fitting.closed.emplace(number, *lack);
-      mark(number, lack->resource);
+      suppose(topology::mark_closed(number, lack->resource));
       has_closed = true;
     }
   }

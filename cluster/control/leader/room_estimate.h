@@ -41,9 +41,11 @@ class RoomEstimate {
   struct Fitting {
     RoomShortages closed{};
     topology::Plan plan{};  // once those members are closed
+    bool defers_balancing = false;
   };
 
-  // Opens all members, and closes those that lack room until the whole plan fits.
+  // Opens all members, and closes those that lack room until the whole plan fits. Defers
+  // balancing if that lets more replicas leave the members that must give them up.
   [[nodiscard]] Fitting fit_plan() const;
 
   // Removes the moves that don't fit before their receivers have given other replicas away.
@@ -59,6 +61,7 @@ class RoomEstimate {
   };
 
   void read_member(const topology::Member& member, const LeaderView& view);
+  [[nodiscard]] Fitting close_until_fitting(bool defers_balancing) const;
   [[nodiscard]] topology::DataSize estimate_size(size_t partition) const;
   [[nodiscard]] uint64_t percent_allowed(NodeNumber number) const;
   [[nodiscard]] bool mirrors_peer(const Node& node, const std::vector<bool>& planned,

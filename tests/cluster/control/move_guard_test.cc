@@ -1,4 +1,6 @@
 #include "cluster/topology/closed_members.h"
+#include "cluster/topology/cluster_views.h"
+#include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 #include "tests/cluster/control/healing_cluster.h"
@@ -85,6 +87,31 @@ TEST_CASE("move guard: an equal node replaces a full one", "[control]") {
   cluster.run(10);
   CHECK_FALSE(cluster.holds(3));
   CHECK_FALSE(cluster.waits(added));
+  CHECK(cluster.obstacle().empty());
+}
+
+TEST_CASE("move guard: a replacement whose share doesn't fit takes the dead member's replicas",
+          "[control]") {
+  fails_with("healing: balancing takes the room of a replacement");
+  Healing cluster("aaaa", 16);
+  fill_nodes(cluster, kStored, 13 * kMb);
+  const auto held = holdings(cluster.map).at(2).replica;
+  cluster.kill(3);
+  cluster.run(1);
+  cluster.add();
+  cluster.must(topology::change_to(
+      {.kind = topology::PlacementSetting::Kind::weight, .node = node(5), .value = "4"}));
+  cluster.do_moves_end = false;
+  cluster.run(15);
+  const LogIndex version = cluster.map.version;
+  cluster.run(5);
+  CHECK(cluster.map.version == version);
+  cluster.do_moves_end = true;
+  cluster.run(10);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK(holdings(cluster.map).back().replica == held);
+  CHECK_FALSE(cluster.waits(5));
+  CHECK_FALSE(has_deferral_mark(cluster.map));
   CHECK(cluster.obstacle().empty());
 }
 
