@@ -56,11 +56,23 @@ std::string member_obstacle(const ClusterMap& map, const Member& member) {
   return member.name + " is not up; start or remove it";
 }
 
+// Such a member stays listed for `forget-after`. The cluster is whole and settled meanwhile.
+const Member* find_vacated_member(const ClusterMap& map) {
+  const auto found = std::ranges::find_if(
+      map.members, [&map](const Member& member) { return is_vacated(map, member); });
+  return found == map.members.end() ? nullptr : &*found;
+}
+
 std::string why_unsplit(const ClusterMap& map) {
   const std::string veto =
       splits_automatically(map) ? declaration_against_split(map) : "auto-split is off";
   constexpr const char* kSpares = "; spares hold no data until CLUSTER SPLIT spreads it";
-  if (has_outgrown_partition(map)) return veto + kSpares;
+  if (has_outgrown_partition(map)) {
+    const Member* const vacated = find_vacated_member(map);
+    if (vacated == nullptr || !veto.empty()) return veto + kSpares;
+    return fmt::format("the split waits until {0} is back or forgotten, or for CLUSTER REMOVE {0}",
+                       vacated->name);
+  }
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
@@ -108,7 +120,8 @@ bool splits_automatically(const ClusterMap& map) {
 }
 
 bool is_split_due(const ClusterMap& map) {
-  return wants_split(map) && declaration_against_split(map).empty();
+  return wants_split(map) && declaration_against_split(map).empty() &&
+         find_vacated_member(map) == nullptr;
 }
 
 std::string split_obstacle(const ClusterMap& map, bool is_automatic) {

@@ -17,7 +17,8 @@ inline constexpr std::string_view kAutoSplitSetting = "auto-split";
 [[nodiscard]] bool splits_automatically(const ClusterMap& map);
 
 // The cluster has outgrown its one partition, and auto-split is on: more members than replicas are
-// up and staying, or a member serves clients by slot. No pending declaration says otherwise.
+// up and staying, or a member serves clients by slot. No pending declaration says otherwise, and
+// no vacated member is listed.
 [[nodiscard]] bool is_split_due(const ClusterMap& map);
 
 // Returns why a split can neither begin nor go on, or an empty string.

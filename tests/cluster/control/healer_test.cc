@@ -211,6 +211,25 @@ TEST_CASE("healer: a replaced member's return causes no split, but growth does",
   CHECK(is_split_due(cluster.map));
 }
 
+TEST_CASE("healer: a cluster that grows beside a vacated member is settled, and splits later",
+          "[control]") {
+  Healing cluster("aaa");
+  for (const auto& [name, value] : topology::growable_settings(16))
+    cluster.map.put_setting(name, value);
+  cluster.kill(3);
+  cluster.run(2);
+  cluster.add();
+  cluster.run(15);
+  REQUIRE(cluster.vacated(3));
+  cluster.add();
+  cluster.run(5);
+  CHECK(make_plan(cluster.map).is_settled());
+  CHECK_THAT(split_status(cluster.map).detail, Contains("CLUSTER REMOVE node3"));
+  cluster.run(60);
+  REQUIRE_FALSE(cluster.lists(3));
+  CHECK(is_split_due(cluster.map));
+}
+
 TEST_CASE("healer: a rejoin causes no split after an unneeded replacement", "[control]") {
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
