@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/conditions/table.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/bus/mac.h"
 #include "cluster/control/bootstrap/backup_marker.h"
@@ -19,10 +20,23 @@
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
+#include "persistence/reserve.h"
 
 namespace quoris::control {
 
 namespace {
+
+// A disk that another program has filled while the node was stopped may have no other free space.
+// The node restores the reserve once there is room.
+Status save_at_start(const Self& self, Disk& disk) {
+  Status saved = self.save(disk);
+  if (saved || saved.error().code != Errc::no_space ||
+      QUORIS_PLANTED("disk space: a start doesn't use the reserve")) {
+    return saved;
+  }
+  persistence::remove_reserve(disk, self.directory);
+  return self.save(disk);
+}
 
 // The seed is secret: anyone who knows it can craft keys that collide.
 uint64_t draw_hash_seed(Rng& rng) {
@@ -174,7 +188,7 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
     first = std::move(made).value();
   }
   // The new boot number is durable before any other node hears of it.
-  if (Status saved = self_.save(disk); !saved) return saved.error();
+  if (Status saved = save_at_start(self_, disk); !saved) return saved.error();
   auto opened = raft::RaftStorage::open(disk, owner, self_.directory);
   if (!opened) return opened.error();
   storage = std::move(opened->storage);

@@ -53,6 +53,18 @@ TEST_CASE("files: a replica that was killed inside a write counts for a majority
   });
 }
 
+TEST_CASE("files: replicas whose disks filled up while they were stopped start and serve reads",
+          "[sim][stories]") {
+  tell("disk space: a start doesn't use the reserve", [] {
+    Outage outage;
+    for (const Role node : {kReplica1, kPrimaryX}) {
+      SimDisk& disk = outage.cluster.world().machine(node).disk();
+      disk.set_capacity(disk.bytes_used());
+    }
+    return outage.read_after_starting({kReplica1, kPrimaryX}) == "new";
+  });
+}
+
 TEST_CASE("files: a log that is cut between two frames does not count", "[sim][stories]") {
   tell("files: a shortened log counts as complete", [] {
     Outage outage;
