@@ -26,9 +26,10 @@ bool is_pair(const topology::ClusterMap& map) {
 // The reason is taken from what gossip says now.
 std::string why_stale(const Member& member, const membership::Gossip& gossip,
                       const Timekeeper& time) {
+  constexpr const char* kUnknownCause = ": it is up but cannot be a primary for now; check its log";
   if (member.state != topology::MemberState::stale) return {};
   const membership::Member* seen = gossip.find(member.number);
-  if (seen == nullptr) return ": it is up but cannot be a primary for now; check its log";
+  if (seen == nullptr) return kUnknownCause;
   if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) {
     return ": its disk is failing. A STALE node is up but cannot be a primary; check its disk and "
            "free space";
@@ -44,9 +45,11 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
   int64_t offset_us = seen->notes.clock_offset_us;
   if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
     const auto clock = gossip.clock(member.number, time.moment());
-    if (!clock) return ": it is up but cannot be a primary for now; check its log";
+    if (!clock) return kUnknownCause;
     offset_us = time.against_cluster_time(clock->offset_us);
   }
+  // The cause may have ended before this node applied the entry.
+  if (offset_us / 1000 == 0) return kUnknownCause;
   return fmt::format(
       ": its clock is off by {} ms. A STALE node is up but cannot be a primary; check its time "
       "synchronization (NTP)",
