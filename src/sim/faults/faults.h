@@ -88,6 +88,11 @@ struct FaultRow {
 // True for faults that a node alone can't have.
 [[nodiscard]] bool is_of_cluster(FaultKind kind);
 
+[[nodiscard]] inline bool is_operator_command(FaultKind kind) {
+  using enum FaultKind;
+  return kind == cancel_wish || kind == remove_down || kind == any_command;
+}
+
 [[nodiscard]] std::string_view name_of(FaultKind kind);
 
 // "all", "network,pause", "power_cut": profiles and names, in any mixture; each kind once, in the

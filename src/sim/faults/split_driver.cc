@@ -9,6 +9,7 @@
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 #include "sim/cluster_looks.h"
+#include "sim/scenarios/scenario.h"
 
 namespace quoris::sim {
 
@@ -70,6 +71,8 @@ void SplitDriver::on_turn(Machine& machine) {
 // `node` is the first that has seen the phase, usually the leader.
 void SplitDriver::aim_at(size_t node, size_t primary) {
   const FaultRow& row = row_of(options_.fault_kinds[rng_.below(options_.fault_kinds.size())]);
+  // A scenario that owns the machines has an operator of its own, who never makes one leave.
+  if (is_operator_command(row.kind) && scenario_owns_machines(options_)) return;
   const std::array targets = {node, primary, world_.random_node(rng_), world_.random_node(rng_)};
   const uint64_t step_us =
       options_.link.latency_us + options_.link.jitter_us + options_.disk_latency_us;

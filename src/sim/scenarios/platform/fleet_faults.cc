@@ -32,11 +32,6 @@ bool leaves_member_up(FaultKind kind) {
   return kind == slow_link || kind == hand_over || kind == reset;
 }
 
-bool is_operator_command(FaultKind kind) {
-  using enum FaultKind;
-  return kind == cancel_wish || kind == remove_down || kind == any_command;
-}
-
 }  // namespace
 
 bool changes_machines(FaultKind kind) {
@@ -93,7 +88,6 @@ void FleetFaults::play(FaultDriver::Planned fault) {
     fault.node = members[fault.node % members.size()]->index();
   QUORIS_REACHED("platform: a random fault meets an action");
   stay_active_for(kStrikeMaxUs + fault.lasts_us);
-  if (fault.kind == FaultKind::crash_in_move) operator_.undo_at(active_until_us_);  // its weight
   if (fault.kind != FaultKind::blackout) return driver_->begin(fault);
   // The driver would wait for a proposal, which nobody makes here.
   fault.kind = FaultKind::power_cut;
@@ -109,7 +103,7 @@ void FleetFaults::operate(const FaultDriver::Planned& fault) {
   stay_active_for(kStrikeMaxUs + fault.lasts_us);
   if (fault.kind == FaultKind::remove_down) return operator_.remove_deleted(member);
   operator_.interfere(member);
-  operator_.undo_at(site_.now_us() + fault.lasts_us);
+  operator_.resume_at(site_.now_us() + fault.lasts_us);
 }
 
 void FleetFaults::stay_active_for(uint64_t duration_us) {

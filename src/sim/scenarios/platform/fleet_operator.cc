@@ -28,20 +28,16 @@ void FleetOperator::remove_deleted(const Machine& through) {
   }
 }
 
-void FleetOperator::undo_at(uint64_t time_us) {
-  if (std::exchange(undo_us_, time_us) == 0) undo();
+void FleetOperator::resume_at(uint64_t time_us) {
+  if (std::exchange(resume_us_, time_us) == 0) resume();
 }
 
-// It never stops, because a command may apply late, and a namesake inherits a weight.
-void FleetOperator::undo() {
-  site_.queue().schedule(kUsPerSecond, [this] { undo(); });
+// It never stops, because a pause may apply late.
+void FleetOperator::resume() {
+  site_.queue().schedule(kUsPerSecond, [this] { resume(); });
   const topology::ClusterMap* const map = newest_map(site_);
-  if (map == nullptr || site_.now_us() < undo_us_) return;
-  for (const Machine* machine : fleet_.running()) {
-    if (topology::are_moves_paused(*map)) send(*machine, {"CLUSTER", "MOVES", "RESUME"});
-    const topology::Member* const member = map->find_name(fleet_.flags(*machine).name);
-    if (member != nullptr && member->weight != 1) send(*machine, {"CONFIG", "SET", "weight", "1"});
-  }
+  if (map == nullptr || site_.now_us() < resume_us_ || !topology::are_moves_paused(*map)) return;
+  for (const Machine* machine : fleet_.running()) send(*machine, {"CLUSTER", "MOVES", "RESUME"});
 }
 
 void FleetOperator::send(const Machine& to, const std::vector<std::string>& command) {

@@ -19,18 +19,18 @@ class FleetOperator {
   // Pauses all moves, or changes the member's weight.
   void interfere(const Machine& member);
   void remove_deleted(const Machine& through);
-  // From `time_us` on, keeps resuming moves and resetting weights.
-  void undo_at(uint64_t time_us);
+  // From `time_us` on, keeps resuming moves. Weights stay.
+  void resume_at(uint64_t time_us);
 
  private:
-  void undo();
+  void resume();
   void send(const Machine& to, const std::vector<std::string>& command);
 
   World& site_;
   Fleet& fleet_;
   SimRng rng_;
   std::deque<ScriptedClient> clients_;
-  uint64_t undo_us_ = 0;
+  uint64_t resume_us_ = 0;
 };
 
 }  // namespace quoris::sim
