@@ -61,6 +61,8 @@ struct Notification {
     backlog_read = 51,
     // `text` is the DiskLevel of `subject`; without a subject, a query. Needs Feature::disk_levels.
     disk_level = 55,
+    // Asks a former client master how far it has dismissed its clients. Needs Feature::dismissals.
+    dismissal = 90,
   };
 
   Kind kind = Kind::message;

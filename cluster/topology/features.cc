@@ -51,6 +51,7 @@ Release first_release_with(Feature feature) {
     case Feature::index_states:
     case Feature::client_limits:
     case Feature::safe_healing:
+    case Feature::dismissals:
       return {.major_number = 0, .minor_number = 6};
   }
   return {};

@@ -33,6 +33,7 @@ enum class Feature : uint8_t {
   query_settings,  // members obey the `search-*` settings, and the COUNT of FT.DROPINDEX
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
+  dismissals,      // a former client master tells when its clients have left
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

@@ -32,6 +32,7 @@ MARKS = {
         "test_crash.Crash.*",
         "test_crash_report.*",
         "test_disk_trouble.*",
+        "test_dismissal.*",
         "test_failover.*",
         "test_harmful_requests.*",
         "test_history.*Bank.*",

@@ -48,6 +48,20 @@ class Clients(TlsTest):
         self.assertTrue(shown["addr"].startswith("127.0.0.1:"))
         self.assertEqual(client.info("server")["tcp_port"], server.tls_port)
 
+    def test_a_dismissed_client_gets_the_end_and_no_reset(self):
+        server, source = self.server("--tls-auth-clients", "no"), self.server()
+        context = ssl.create_default_context(cafile=self.certificates.path("ca.crt"))
+        context.check_hostname = False
+        plain = socket.create_connection(("127.0.0.1", server.tls_port), 10)
+        with context.wrap_socket(plain, suppress_ragged_eofs=False) as subscriber:
+            subscriber.sendall(b"SUBSCRIBE news\r\n")
+            self.assertIn(b"news", subscriber.recv(1024))
+            with server.client() as operator:
+                operator.call("REPLICAOF", "127.0.0.1", source.port)
+            self.assertEqual(subscriber.recv(1024), b"")
+            # More than the sockets buffer, so the server has to read it.
+            socket.socket.sendall(subscriber, bytes(16 << 20))
+
     def test_scripts_are_debugged_without_it(self):
         server = self.server()
         path = self.certificates.path("script.lua")

@@ -47,6 +47,11 @@ class Stream {
   // Sends what is pending, then closes and calls on_closed. Reads nothing more.
   virtual void close_after_write() = 0;
 
+  // Sends what is pending, then ends only the sending side, and discards input until the peer
+  // closes; on_closed follows then. A full close answers further input with a reset, which can make
+  // the peer drop what it has not read yet. REQUIRES: nothing is written afterwards.
+  virtual void half_close() { close_after_write(); }
+
   // "127.0.0.1:54321", "[::1]:54321" or "/path/to.sock:0", as CLIENT LIST shows them.
   [[nodiscard]] virtual std::string peer_address() const = 0;
   [[nodiscard]] virtual std::string local_address() const = 0;

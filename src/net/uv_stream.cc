@@ -49,6 +49,12 @@ int try_send(int descriptor, std::string_view bytes) {
   return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
 }
 
+// Receives input that nobody looks at.
+std::span<char> scrap_buffer() {
+  thread_local std::array<char, size_t{16} * 1024> scrap;
+  return scrap;
+}
+
 std::string unix_text(const sockaddr_un& address, socklen_t length) {
   const auto* path = static_cast<const char*>(address.sun_path);
   const size_t longest = length - std::min<size_t>(length, offsetof(sockaddr_un, sun_path));
@@ -121,7 +127,7 @@ void UvStream::attach(StreamHandler& handler) {
 }
 
 void UvStream::run_deferred() {
-  if (state_ == State::open || handler_ == nullptr) return;
+  if (state_ <= State::lingering || handler_ == nullptr) return;
   if (state_ == State::finishing && queue_ != nullptr) return;
   state_ = State::closed;
   std::exchange(handler_, nullptr)->on_closed();
@@ -130,7 +136,9 @@ void UvStream::run_deferred() {
 // Reading.
 
 void UvStream::start_reading() {
-  if (reading_ || paused_ || input_ended_ || state_ != State::open || handler_ == nullptr) return;
+  if (reading_ || paused_ || input_ended_ || state_ > State::lingering || handler_ == nullptr) {
+    return;
+  }
   const int status = uv_read_start(
       socket(),
       [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
@@ -162,14 +170,14 @@ std::span<char> UvStream::next_read_buffer() {
   }
   over_quota_ = read_bytes_ >= kReadPerTurnBytes;
   if (over_quota_) return {};
-  const std::span<char> room = handler_->read_buffer();
+  const std::span<char> room = state_ == State::open ? handler_->read_buffer() : scrap_buffer();
   return room.first(std::min(room.size(), kReadPerTurnBytes - read_bytes_));
 }
 
 void UvStream::read_done(ssize_t count) {
   if (count > 0) {
     read_bytes_ += static_cast<uint32_t>(count);
-    handler_->on_read(static_cast<size_t>(count));
+    if (state_ == State::open) handler_->on_read(static_cast<size_t>(count));
     return;  // the stream may be gone
   }
   if (count == UV_ENOBUFS) {
@@ -184,7 +192,7 @@ void UvStream::read_done(ssize_t count) {
     return;
   }
   stop_reading();
-  if (handler_->on_end()) return;
+  if (state_ == State::open && handler_->on_end()) return;
   state_ = State::finishing;
   loop_.defer(*this);
 }
@@ -287,6 +295,7 @@ void UvStream::slice_done(int status) {
   }
   delete std::exchange(queue_, nullptr);
   loop_.request_turn();
+  if (state_ == State::lingering) shutdown(descriptor(), SHUT_WR);
   if (state_ == State::finishing) loop_.defer(*this);
   if (handler_ != nullptr) handler_->on_drained();  // the stream may be gone
 }
@@ -313,6 +322,13 @@ void UvStream::close_after_write() {
   if (queue_ == nullptr) loop_.defer(*this);
 }
 
+void UvStream::half_close() {
+  if (state_ != State::open || input_ended_) return close_after_write();
+  state_ = State::lingering;
+  if (queue_ == nullptr) shutdown(descriptor(), SHUT_WR);
+  resume_reading();
+}
+
 void UvStream::fail_write() {
   if (!reads_after_write_error_ || !reading_) return fail();
   // Whatever the error was, later writes must fail too, and reading must reach an end.
@@ -332,7 +348,7 @@ void UvStream::fail() {
 void UvStream::discard_unread() const {
   const int socket_descriptor = descriptor();
   if (socket_descriptor < 0) return;
-  std::array<char, 4096> scrap{};
+  const std::span<char> scrap = scrap_buffer();
   for (size_t discarded = 0; discarded < kDiscardBytes;) {
     const ssize_t count = recv(socket_descriptor, scrap.data(), scrap.size(), MSG_DONTWAIT);
     if (count <= 0) return;

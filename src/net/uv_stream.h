@@ -69,6 +69,7 @@ class UvStream final : public Stream, private Deferred {
   void resume_reading() override;
   void read_now() override;
   void close_after_write() override;
+  void half_close() override;
   [[nodiscard]] std::string peer_address() const override;
   [[nodiscard]] std::string local_address() const override;
   [[nodiscard]] int descriptor() const override;
@@ -89,9 +90,9 @@ class UvStream final : public Stream, private Deferred {
   };
 
  private:
-  // finishing: nothing is read any more, what waits is still sent. closed: nothing is sent any
-  // more either, on_closed() is due or was called.
-  enum class State : uint8_t { open, finishing, closed };
+  // lingering: input is discarded until it ends. finishing: nothing is read any more, what waits is
+  // still sent. closed: nothing is sent any more either, on_closed() is due or was called.
+  enum class State : uint8_t { open, lingering, finishing, closed };
 
   struct WriteQueue;
 

@@ -315,10 +315,16 @@ void TlsStream::close_after_write() {
   flush();
 }
 
+void TlsStream::half_close() {
+  lingers_ = true;
+  close_after_write();
+}
+
 void TlsStream::finish() {
   phase_ = Phase::finished;
   engine_.say_end();
   send();
+  if (lingers_) return inner_->half_close();
   inner_->close_after_write();
 }
 

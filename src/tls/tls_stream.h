@@ -86,6 +86,7 @@ class TlsStream final : public Stream, public ConnectHandler {
   void resume_reading() override;
   void read_now() override;
   void close_after_write() override;
+  void half_close() override;
 
   [[nodiscard]] std::string peer_address() const override { return inner_->peer_address(); }
 
@@ -153,7 +154,8 @@ class TlsStream final : public Stream, public ConnectHandler {
   TimerId timer_{0};   // the greeting's end, later go_on()
   bool* gone_ = nullptr;
   Phase phase_ = Phase::greeting;
-  bool closes_ = false;  // close_after_write() was called during the greeting
+  bool closes_ = false;   // close_after_write() was called during the greeting
+  bool lingers_ = false;  // the close is a half_close()
   bool paused_ = false;
   bool wire_ended_ = false;   // the stream below has nothing more
   bool input_ended_ = false;  // the handler knows that there is nothing more

@@ -329,6 +329,30 @@ TEST_CASE("stream: close_after_write delivers everything, then ends", "[net]") {
   CHECK(pair.session->closed == 1);
 }
 
+TEST_CASE("stream: half_close delivers everything, and discards input until the end", "[net]") {
+  Pair pair;
+  const std::string reply = pattern(GENERATE(10, 16 << 20));
+  pair.stream().pause_reading();
+  pair.stream().write(chunked(reply));
+  pair.stream().half_close();
+  std::string got;
+  pump_until(pair.loop(), [&] {
+    got += pair.client.receive();
+    return pair.client.ended();
+  });
+  CHECK(got == reply);
+  const std::string request = pattern(1 << 16);
+  size_t sent = 0;
+  pump_until(pair.loop(), [&] {
+    sent += pair.client.send_some(request);
+    return sent > size_t{32} << 20;
+  });
+  CHECK(pair.session->closed == 0);
+  pair.client.close();
+  pump_until(pair.loop(), [&] { return pair.session->closed == 1; });
+  CHECK(pair.session->received.empty());
+}
+
 TEST_CASE("stream: close_after_write with nothing pending closes behind the turn", "[net]") {
   Pair pair;
   pair.stream().close_after_write();

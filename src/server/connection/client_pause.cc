@@ -4,6 +4,7 @@
 
 #include "command/spec.h"
 #include "server/connection/connections.h"
+#include "server/connection/dismissal.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -56,10 +57,30 @@ void ClientPause::set_awaits_map(bool awaits_map) {
   if (!awaits_map) retry_postponed();
 }
 
+void ClientPause::hold_new_clients() {
+  if (!holds_after_) holds_after_ = connections_.clients().last_id();
+}
+
+void ClientPause::end_hold() {
+  if (!holds_after_) return;
+  for (const SessionId id : postponed_) {
+    Session* const session = connections_.clients().find(id);
+    if (id > *holds_after_ && session != nullptr && session->is_leaving()) {
+      session->close_after_reply();
+    }
+  }
+  holds_after_.reset();
+  retry_postponed();
+}
+
 bool ClientPause::holds_back(const Session& session, const command::Command& command,
                              std::span<const std::string_view> arguments, uint32_t flags) const {
   if (session.is_follower && command.full_name == "replconf") return false;
   if (holds_back(flags)) return true;
+  if (holds_after_ && session.id() > *holds_after_ && follows_master(session) &&
+      is_application_command(command)) {
+    return true;
+  }
   const WriteGate& gate = runtime_.gate();
   if (gate.holds(GateAction::route) && depends_on_partitions(command, arguments)) return true;
   // CONSISTENCY and TRACE are held back as a whole, because the command inside them cannot wait.

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -35,12 +36,17 @@ class ClientPause {
   // Holds back writes, except at ANY, while this node may have missed a pause of its cluster.
   void set_awaits_map(bool awaits_map);
 
+  // Holds back the applications' commands of all later connections, until end_hold(). A client that
+  // hangs up meanwhile will resend its commands elsewhere, so they never run.
+  void hold_new_clients();
+  void end_hold();
+
   // False if no command has to wait.
   [[nodiscard]] bool is_active() const {
     using enum GateAction;
     constexpr GateActions kOfCommands{client_command, client_read, client_write,
                                       leased_write,   use_data,    route};
-    return runtime_.gate().holds_any(kOfCommands);
+    return runtime_.gate().holds_any(kOfCommands) || holds_after_.has_value();
   }
 
   // True if the session's command has to wait. `flags` include those of a script or transaction.
@@ -70,6 +76,7 @@ class ClientPause {
 
   int64_t until_ms_ = 0;
   TimerId timer_{0};
+  std::optional<SessionId> holds_after_;  // set by hold_new_clients()
   std::vector<SessionId> postponed_;
 };
 

@@ -7,9 +7,9 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "cluster/member/contract/request.h"
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
+#include "server/connection/dismissal.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -40,11 +40,14 @@ constexpr std::string_view kProtected =
     "do one of the above things in order for the server to start accepting connections from the "
     "outside.\r\n";
 
-uint64_t last_reply_ns(const Runtime& runtime) {
-  return member::Timeouts::from_ms(runtime.values().request_timeout_ms).last_reply_us() * kNsPerUs;
-}
-
 }  // namespace
+
+Clients::Clients(Runtime& runtime, Connections& connections)
+    : runtime_(runtime),
+      connections_(connections),
+      dismissal_(std::make_unique<Dismissal>(runtime, connections)) {}
+
+Clients::~Clients() = default;
 
 StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
   return accept_at(ClientPort::usual, std::move(stream));
@@ -295,39 +298,14 @@ void Clients::feed_monitor(Session& session, std::string_view line) {
 
 // --- dismissal -----------------------------------------------------------------------------------
 
-void Clients::dismiss() {
-  dismissed_by_ns_ = runtime_.env().clock.monotonic_ns() + last_reply_ns(runtime_);
-}
-
-bool Clients::is_closing_connections() const {
-  return is_dismissing() || runtime_.turn_began_ns() < refuses_until_ns_;
-}
-
-bool Clients::finish_dismissal() {
-  QUORIS_ASSERT(is_dismissing());
-  if (close_answered() && runtime_.env().clock.monotonic_ns() < dismissed_by_ns_) return false;
-  dismissed_by_ns_ = 0;
-  return true;
-}
-
-bool Clients::close_answered() {
-  bool waits = false;
-  for (const auto& [id, session] : sessions_) {
-    // The end of the process is what SHUTDOWN answers.
-    if (session->is_blocked() && session->blocked().is_for_work) continue;
-    waits = true;
-    const bool has_more = session->progress.is_ready || !session->reader().commands().empty();
-    const bool gets_something = session->is_blocked() && session->blocked().is_taking;
-    if (!session->closing() && !has_more && !gets_something) session->close_after_reply();
-  }
-  return waits;
-}
+void Clients::dismiss(Session& session) { dismissal_->begin(session); }
 
 bool Clients::let_go() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + last_reply_ns(runtime_);
+  if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + dismissal_->exit_wait_max_ns();
   refuses_until_ns_ = now_ns + kRefuseNs;
-  return close_answered() && now_ns < let_go_by_ns_;
+  for (const auto& [id, session] : sessions_) dismiss(*session);
+  return dismissal_->progress() != Dismissal::Progress::done && now_ns < let_go_by_ns_;
 }
 
 }  // namespace quoris::server

@@ -1,7 +1,6 @@
 // Clients: the connections of clients, each with its session, from accept() until they are closed.
 //
-// Clients also keeps commands that wait, feeds MONITOR, closes idle connections (`timeout`), and
-// dismisses clients when the node ends.
+// Clients also keeps commands that wait, feeds MONITOR, and closes idle connections (`timeout`).
 //
 // Invariants: while the node lives, only reap() destroys sessions. Limits: `maxclients`; one
 // command of a session waits at a time.
@@ -25,12 +24,13 @@
 namespace quoris::server {
 
 class Connections;
+class Dismissal;
 class Runtime;
 
 class Clients final : public StreamAcceptor {
  public:
-  Clients(Runtime& runtime, Connections& connections)
-      : runtime_(runtime), connections_(connections) {}
+  Clients(Runtime& runtime, Connections& connections);
+  ~Clients() override;
 
   // --- StreamAcceptor ---------------------------------------------------------------------------
   StreamHandler* accept(std::unique_ptr<Stream> stream) override;
@@ -77,6 +77,9 @@ class Clients final : public StreamAcceptor {
 
   // All sessions, in the order of their ids.
   [[nodiscard]] std::vector<Session*> all();
+
+  // Returns an id that no session exceeds now, and that every later session exceeds.
+  [[nodiscard]] SessionId last_id() const { return SessionId{next_id_ - 1}; }
 
   // The session with this id. Null: it is gone.
   [[nodiscard]] Session* find(SessionId id);
@@ -144,18 +147,10 @@ class Clients final : public StreamAcceptor {
   void feed_cluster_monitors(std::string_view line);
 
   // --- dismissal --------------------------------------------------------------------------------
-  // Begins to dismiss all clients, because the node ends: they get the answers to what they have
-  // sent, and their connections are closed.
-  void dismiss();
+  // Closes the connection in an orderly way (dismissal.h). A second call does nothing.
+  void dismiss(Session& session);
 
-  [[nodiscard]] bool is_dismissing() const { return dismissed_by_ns_ != 0; }
-
-  // Returns true while connections are being closed as soon as they have no command left to run.
-  [[nodiscard]] bool is_closing_connections() const;
-
-  // Closes connections whose requests are answered. Called after the commands of each turn. True:
-  // the dismissal is over, and the node waits for no client any more. REQUIRES: is_dismissing().
-  [[nodiscard]] bool finish_dismissal();
+  [[nodiscard]] Dismissal& dismissal() { return *dismissal_; }
 
   // Dismisses clients and refuses new ones, because the node departs from its cluster. Called again
   // and again until the node is removed. False: the node waits for no client any more.
@@ -169,11 +164,10 @@ class Clients final : public StreamAcceptor {
   void check(Session& session);
   void stop_timeout(Blocked& blocked);
   void feed_monitor(Session& session, std::string_view line);
-  // Closes each connection when all that came over it is answered. False: none is left.
-  [[nodiscard]] bool close_answered();
 
   Runtime& runtime_;
   Connections& connections_;
+  std::unique_ptr<Dismissal> dismissal_;
   std::map<SessionId, std::unique_ptr<Session>> sessions_;
   std::array<Session*, 256> found_{};  // caches find(), by id
   std::vector<Session*> ready_;
@@ -185,7 +179,6 @@ class Clients final : public StreamAcceptor {
   size_t blocked_with_timeout_ = 0;
   uint64_t next_id_ = 1;
   SessionId checked_{0};           // the last session that tick() has checked
-  uint64_t dismissed_by_ns_ = 0;   // clients are waited for until then; 0: is_dismissing() is false
   uint64_t let_go_by_ns_ = 0;      // let_go() waits for clients until then
   uint64_t refuses_until_ns_ = 0;  // accept() refuses new clients until then
 };

@@ -189,6 +189,16 @@ void Replies::resume(Session& session) {
   mark(session);
 }
 
+void Replies::delay_last_write(Session& session) {
+  QUORIS_ASSERT(!session.output().delayed);
+  session.output().delayed = std::make_unique<ByteChain>();
+}
+
+void Replies::end_delay(Session& session) {
+  const std::unique_ptr<ByteChain> delayed = std::move(session.output().delayed);
+  if (delayed && !delayed->empty()) send(session, std::move(*delayed));
+}
+
 // --- messages -----------------------------------------------------------------------------------
 
 bool Replies::admit_message(Session& session, size_t bytes) {
@@ -231,7 +241,7 @@ void Replies::flush() {
     flush(*session);
     session->go_on_reading();
     if (session->drops_output()) connections_.clients().note_closed(*session);
-    if (session->closes_after_reply() && !session->output().queue) {
+    if (session->closes_after_reply() && !session->output().queue && !session->is_dismissed) {
       session->stream().close_after_write();
     }
   }
@@ -287,6 +297,11 @@ void Replies::flush(Session& session) {
 void Replies::send(Session& session, ByteChain&& bytes) {
   if (session.drops_output()) [[unlikely]]
     return;
+  if (ByteChain* const delayed = session.output().delayed.get()) [[unlikely]] {
+    std::swap(*delayed, bytes);
+    if (session.in_transaction()) bytes.splice(std::exchange(*delayed, {}));
+    if (bytes.empty()) return;
+  }
   NodeStats& stats = runtime_.stats();
   stats.output_bytes += bytes.size();
   ++stats.writes;
@@ -306,6 +321,7 @@ void Replies::send_ready(Session& session) {
   }
   if (!ready.empty()) send(session, std::move(ready));
   if (output.queue->is_cut()) [[unlikely]] {
+    end_delay(session);
     if (session.drops_output() || session.stream().unsent() == 0) return session.close_now();
     // Replies on their way are not lost with it: the client would repeat what was surely done. The
     // queue stays, for other slots in it may yet be filled.

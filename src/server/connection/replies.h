@@ -82,6 +82,11 @@ class Replies {
   // REQUIRES: no command runs.
   void resume(Session& session);
 
+  // Keeps the latest write to the session back until the next one or end_delay(), so that a client
+  // that waits for its replies sends nothing new. Replies within a transaction are not delayed.
+  void delay_last_write(Session& session);
+  void end_delay(Session& session);
+
   // --- a slot for several commands --------------------------------------------------------------
   // The owner of a slot whose replies are still being written to its session's output.
   class GrowingSlot {

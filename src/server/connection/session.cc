@@ -230,7 +230,7 @@ uint64_t Session::number_for_others() const {
 
 size_t Session::output_memory() const {
   return output_.bytes.memory() + (output_.queue ? output_.queue->memory() : 0) +
-         stream_->pending();
+         (output_.delayed ? output_.delayed->memory() : 0) + stream_->pending();
 }
 
 bool Session::has_progressed() {
@@ -325,6 +325,7 @@ void Session::free_unused() {
     watched_.reset();
   }
   output_.bytes.clear();
+  output_.delayed.reset();
   if (output_.queue) output_.queue->discard_replies();
 }
 

@@ -82,6 +82,7 @@ struct SessionOutput {
   bool is_held = false;        // stands in its list of sessions that wait for the log
   bool is_withheld = false;    // nothing is sent until Replies::resume()
   bool awaits_resume = false;  // the session's commands wait until then too
+  std::unique_ptr<ByteChain> delayed;  // its latest write, during Replies::delay_last_write()
 };
 
 // How many of the commands that a session's reader holds have run. Changed by CommandBatches only.
@@ -177,6 +178,9 @@ class Session final : public StreamHandler, public Caller {
   // EXEC begins: what it runs stays where it is until finish_exec(). REQUIRES: in_multi().
   const Transaction& begin_exec();
   void finish_exec();
+
+  // Returns true between WATCH or MULTI and the end of the transaction.
+  [[nodiscard]] bool in_transaction() const { return in_multi() || is_watching(); }
 
   Transaction& begin_transaction();
   // REQUIRES: it is not running.
@@ -310,6 +314,8 @@ class Session final : public StreamHandler, public Caller {
   void close_now();
 
   [[nodiscard]] bool closing() const { return closing_; }
+
+  bool is_dismissed = false;  // set by Dismissal, which then closes the connection
 
   // Its client may be gone, or it is about to be closed: nothing is taken from a key for it.
   [[nodiscard]] bool is_leaving() const { return closing_ || input_ended_ || peer_gone_; }

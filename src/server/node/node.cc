@@ -198,8 +198,6 @@ void Node::run_turn() {
   if (exec_.search().paused() > 0 && may_run) [[unlikely]]
     exec_.search().loop().run(storage_.indexing());
   if (may_run) exec_.command_batches().run();
-  if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
-    say_good_bye();
   if (shared != nullptr && may_run) shared->run();
   function_journal_->update();
   storage_.resident_memory().note_peak();

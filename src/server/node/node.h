@@ -113,6 +113,7 @@ class Node final : public TurnHandler,
   void tell_stop_failed();
   void leave(bool now);
   void dismiss_clients();
+  void dismiss_subscribers();
   void say_good_bye();
   void end();
   void seal();

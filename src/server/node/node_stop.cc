@@ -4,6 +4,7 @@
 #include "base/fault_point.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster/cluster_admin.h"
+#include "server/connection/dismissal.h"
 #include "server/interop/followers/final_sync.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
@@ -117,8 +118,19 @@ void Node::leave(bool now) {
 void Node::dismiss_clients() {
   runtime_.enter(StopPhase::leaving);
   runtime_.edge().stop_listening();
+  Clients& clients = connections_.clients();
+  for (Session* const session : clients.all()) {
+    if (!session->is_subscribed()) clients.dismiss(*session);
+  }
+  clients.dismissal().await_exit([this] { dismiss_subscribers(); });
+}
+
+// Subscribers go last, because they may be waiting for +switch-master.
+void Node::dismiss_subscribers() {
   cluster_admin_->master_switches().announce_exit();
-  connections_.clients().dismiss();
+  Clients& clients = connections_.clients();
+  for (Session* const session : clients.all()) clients.dismiss(*session);
+  clients.dismissal().await_exit([this] { say_good_bye(); });
 }
 
 // Leadership of the cluster goes to another node, and the map says that this one is down.

@@ -7,9 +7,9 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
-#include "cluster/topology/failover_drill.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
+#include "server/connection/dismissal.h"
 #include "server/routing/client_address.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/client_port.h"
@@ -32,14 +32,9 @@ bool has_pending_replies(Session& session) {
 // A library must not resend the rest of a transaction without its MULTI or WATCH.
 bool starts_new_work(const Session& session, const command::Command& command) {
   const bool is_nested = session.last_command != &command || session.in_exec();
-  if (is_nested || session.in_multi() || session.is_watching() || session.muted()) return false;
+  if (is_nested || session.in_transaction() || session.muted()) return false;
   return command.spec->handler != nullptr || command.has(command::watches) ||
          command.full_name == "multi" || command.full_name == "publish";
-}
-
-SessionId newest_session(Connections& connections) {
-  const std::vector<Session*> sessions = connections.clients().all();
-  return sessions.empty() ? SessionId{0} : sessions.back()->id();
 }
 
 }  // namespace
@@ -52,35 +47,40 @@ void ClientFailover::update(bool is_isolated) {
   const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
   const bool is_in_trouble = is_unfit || is_isolated || !cluster.has_lease();
   // Libraries stay at a former master while it serves them.
-  if (was_master_ && !is_master && !is_in_trouble) master_cutoff_ = newest_session(connections_);
+  if (was_master_ && !is_master && !is_in_trouble)
+    master_cutoff_ = connections_.clients().last_id();
   was_master_ = is_master || (was_master_ && is_in_trouble);
   const bool has_led_clients = was_master_ || master_cutoff_ != SessionId{0};
   Reason reason = has_led_clients && !is_master && is_unfit ? Reason::replaced : Reason::none;
-  const std::string_view drill =
-      topology::drill_for(cluster.map(), cluster.number(), cluster.boot());
-  const bool is_new_drill = !drill.empty() && drill != drill_;
-  if (is_new_drill) drill_ = drill;
-  // A drill lasts until the role returns, or until this node has a reason of its own.
-  const bool is_drill = is_new_drill || reason_ == Reason::drill;
-  if (is_drill && !is_master && reason == Reason::none) reason = Reason::drill;
+  // A handover lasts until the role returns, or until this node has a reason of its own.
+  const bool has_role = is_master && !runtime_.upstream().is_active();
+  if (reason_ == Reason::handover && !has_role && reason == Reason::none) reason = Reason::handover;
   if (QUORIS_PLANTED("server: a degraded master keeps its clients")) reason = Reason::none;
   if (is_isolated) reason = Reason::isolated;
-  updates_ = std::exchange(reason_, reason) == reason && !is_new_drill ? updates_ + 1 : 0;
+  updates_ = std::exchange(reason_, reason) == reason ? updates_ + 1 : 0;
   const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);
   if (!is_active() || !is_due) return;
-  const SessionId newest =
-      reason == Reason::replaced && !was_master_ ? master_cutoff_ : newest_session(connections_);
+  const SessionId newest = reason == Reason::replaced && !was_master_
+                               ? master_cutoff_
+                               : connections_.clients().last_id();
   cutoff_ = updates_ == 0 ? newest : next_cutoff_;
   next_cutoff_ = newest;
 }
 
+void ClientFailover::begin_handover() {
+  if (reason_ == Reason::isolated || reason_ == Reason::replaced) return;
+  reason_ = Reason::handover;
+  updates_ = 0;
+  cutoff_ = next_cutoff_ = connections_.clients().last_id();
+}
+
 bool ClientFailover::must_leave(const Session& session) const {
-  if (session.id() > cutoff_) return false;
+  if (session.id() > cutoff_ || session.is_dismissed) return false;
   if (session.is_inner || session.stream().is_http() || session.is_subscribed()) return false;
   // The role of master means nothing on a slots port.
   if (session.is_on_slots_port() && reason_ != Reason::isolated) return false;
   // Redis Sentinel also disconnects all clients of the former master.
-  if (reason_ == Reason::drill) return true;
+  if (reason_ == Reason::handover) return true;
   if (!depends_on_majority(session)) return false;
   if (reason_ == Reason::isolated && runtime_.cluster()->has_lease()) return false;
   // A client without a library name may be unable to reconnect. It is closed only where it gets no
@@ -109,7 +109,7 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
       session.library_name().starts_with("node-redis")) {
     redirect(session, command, arguments, reply);
   }
-  session.close_after_reply();
+  connections_.clients().dismissal().begin_now(session);
   return true;
 }
 

@@ -5,16 +5,16 @@
 // look for another node when a connection is lost under a command. So this node closes the
 // connection at its next data command, without running that command: a retry is safe.
 //
-// After SENTINEL FAILOVER, the former master closes its connections in the same way.
+// After a handover (admin/sentinel/master_handover.h), the former master closes in the same way the
+// connections that it has not dismissed at once.
 //
 // Only older connections are closed. A client that has no other address therefore reconnects, and
-// gets service or an error that explains the problem. Connections at ANY or ONE stay, except in a
-// drill.
+// gets service or an error that explains the problem. Connections at ANY or ONE stay, except after a
+// handover.
 #pragma once
 
 #include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "base/ids.h"
@@ -37,6 +37,9 @@ class ClientFailover {
   // Decides which connections have to go. Called twice a second.
   void update(bool is_isolated);
 
+  // Closes all present connections at their next data command, unless this node's role returns.
+  void begin_handover();
+
   [[nodiscard]] bool is_active() const { return reason_ != Reason::none; }
 
   // Returns true if the session is being closed instead of running the command.
@@ -49,7 +52,7 @@ class ClientFailover {
   [[nodiscard]] bool refuse_discovery(const Session& session, resp::ReplyWriter& reply) const;
 
  private:
-  enum class Reason : uint8_t { none, isolated, replaced, drill };
+  enum class Reason : uint8_t { none, isolated, replaced, handover };
 
   [[nodiscard]] bool must_leave(const Session& session) const;
   void redirect(const Session& session, const command::Command& command, Arguments arguments,
@@ -60,7 +63,6 @@ class ClientFailover {
   Reason reason_ = Reason::none;
   bool was_master_ = false;   // this node was the client master when its trouble began
   uint32_t updates_ = 0;      // since reason_ changed
-  std::string drill_;         // the last drill that named this process
   SessionId cutoff_{0};       // the newest session that has to go
   SessionId next_cutoff_{0};  // takes effect after the current grace period
   // The newest session when this node last lost the role of master while it was healthy.

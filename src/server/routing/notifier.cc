@@ -94,6 +94,7 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::client_action:
       case Notification::Kind::link_status:
       case Notification::Kind::link_hold:
+      case Notification::Kind::dismissal:
         observer.on_cluster_wide(notification);
         break;
       case Notification::Kind::disk_level:

@@ -244,8 +244,8 @@ void ReplicaReader::await_barrier(Session& session) {
 
 // A barrier delays the connection's later commands by a round trip, which a request does not.
 bool ReplicaReader::is_worth_a_barrier(Session& session) const {
-  // A busy client would always have commands that wait, and so be cut off with writes in flight.
-  if (parts_.connections.clients().is_closing_connections()) return false;
+  // A busy client would always have commands that wait, and so delay its dismissal.
+  if (session.is_dismissed) return false;
   if (is_split_) return true;  // as requests, its parts would hold the connection too
   const uint64_t number = session.next_command();
   // Otherwise each read between the transactions of a pipeline would add a round trip.
@@ -278,7 +278,7 @@ void ReplicaReader::open_barrier(Session& session) {
 }
 
 void ReplicaReader::cover_input(Session& session) {
-  if (parts_.connections.clients().is_closing_connections()) return;
+  if (session.is_dismissed) return;
   if (session.read_barriers->has_room_for(session.input_end())) open_barrier(session);
 }
 

@@ -64,7 +64,7 @@ void SimSocket::resume_reading() {
 }
 
 void SimSocket::close_after_write() {
-  if (state_ != State::open && state_ != State::connecting) return;
+  if (lingers_ || (state_ != State::open && state_ != State::connecting)) return;
   reading_ = false;
   closes_when_sent_ = true;
   if (state_ == State::connecting) return;
@@ -72,7 +72,15 @@ void SimSocket::close_after_write() {
   finish_if_sent();
 }
 
+void SimSocket::half_close() {
+  if (state_ != State::open || input_ended_) return close_after_write();
+  lingers_ = true;
+  finish_if_sent();
+  resume_reading();
+}
+
 void SimSocket::finish_if_sent() {
+  if (lingers_ && queue_.empty() && !std::exchange(output_ended_, true)) launch(Kind::end, {});
   if (state_ != State::finishing || !queue_.empty()) return;
   loop().defer([self = shared_from_this()] { self->notify_closed(); });
 }
@@ -161,7 +169,7 @@ bool SimSocket::on_poll() {
   if (!reading_) return false;
   if (unread() > 0) return true;
   if (input_ended_ && state_ == State::open && !std::exchange(end_is_told_, true)) {
-    if (handler_->on_end()) return false;
+    if (!lingers_ && handler_->on_end()) return false;
     state_ = State::finishing;
     finish_if_sent();
   }
@@ -171,6 +179,11 @@ bool SimSocket::on_poll() {
 void SimSocket::read_some() {
   size_t budget = network_.limits_.read_per_turn_bytes;
   size_t taken = 0;
+  if (lingers_) {
+    taken = unread();
+    inbox_.clear();
+    inbox_taken_ = 0;
+  }
   while (handler_ != nullptr && connecting_ == nullptr && reading_ && unread() > 0 && budget > 0) {
     const std::span<char> room = handler_->read_buffer();
     if (room.empty()) {

@@ -44,6 +44,7 @@ class SimSocket final : public LoopSource, public std::enable_shared_from_this<S
 
   void resume_reading();
   void close_after_write();
+  void half_close();
   // Its stream is destroyed.
   void close();
 
@@ -100,6 +101,8 @@ class SimSocket final : public LoopSource, public std::enable_shared_from_this<S
   bool waits_for_window_ = false;
   bool window_event_pending_ = false;
   bool closes_when_sent_ = false;
+  bool lingers_ = false;  // after half_close(), until the peer's input ends
+  bool output_ended_ = false;
   std::vector<std::string_view> pieces_;
 
   // In.
@@ -134,6 +137,8 @@ class SimStream final : public Stream {
   void resume_reading() override { socket_->resume_reading(); }
 
   void close_after_write() override { socket_->close_after_write(); }
+
+  void half_close() override { socket_->half_close(); }
 
   [[nodiscard]] std::string peer_address() const override;
   [[nodiscard]] std::string local_address() const override;

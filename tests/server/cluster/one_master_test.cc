@@ -107,7 +107,7 @@ TEST_CASE("one master: a master that stops has a successor before it drops its c
   ThreeMembers members;
   DurableMachine::Client subscriber = subscribe_to_switches(members, 0);
   members.machine(0).node().shutdown({}, [] {});
-  REQUIRE(members.run_until([&] { return members.machine(0).node().runtime().is_leaving(); }));
+  REQUIRE(members.run_until([&] { return subscriber.record->closed_after_write; }));
   CHECK(count_of(subscriber.received(), "mymaster 10.0.0.1 7000 10.0.0.2 7000") == 1);
   CHECK(ask_sentinel(members, 1) == address_reply(1));
   CHECK(ask_sentinel(members, 2) == address_reply(1));

@@ -7,6 +7,7 @@
 #include "server/admin/cluster_wide/cluster_keyspace.h"
 #include "server/admin/cluster_wide/cluster_monitor.h"
 #include "server/admin/cluster_wide/cluster_pause.h"
+#include "server/admin/sentinel/master_handover.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/master_switches.h"
 #include "server/admin/sentinel/sentinel_port.h"
@@ -19,6 +20,7 @@ class ClusterAdmin final : public ClusterObserver {
   ClusterAdmin(Modules& node, member::Member& cluster, SharedData& shared)
       : node_(node),
         explainer_(node, shared.replication(), shared.node_queries()),
+        master_handover_(node, cluster),
         master_switches_(node, cluster),
         master_queries_(node),
         sentinel_port_(node),
@@ -27,6 +29,8 @@ class ClusterAdmin final : public ClusterObserver {
         keyspace_(node) {}
 
   [[nodiscard]] Explainer& explainer() { return explainer_; }
+
+  [[nodiscard]] MasterHandover& master_handover() { return master_handover_; }
 
   [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
 
@@ -60,6 +64,7 @@ class ClusterAdmin final : public ClusterObserver {
  private:
   Modules& node_;
   Explainer explainer_;
+  MasterHandover master_handover_;
   MasterSwitches master_switches_;
   MasterQueries master_queries_;
   SentinelPort sentinel_port_;

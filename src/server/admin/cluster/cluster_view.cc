@@ -6,8 +6,8 @@
 
 #include "base/host_port.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/client_master.h"
 #include "cluster/topology/tls_ports.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/settings/client_port.h"
@@ -90,7 +90,7 @@ NodeNumber sole_master(Modules& node) {
   const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
                                cluster->map().shares_data() &&
                                names_one_master(node.runtime.values());
-  return serves_all_keys ? topology::client_master(cluster->map()) : topology::kNoNode;
+  return serves_all_keys ? node.cluster_admin->master_handover().master() : topology::kNoNode;
 }
 
 bool has_current_map(const member::Member& cluster) {

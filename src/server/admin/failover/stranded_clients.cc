@@ -3,15 +3,23 @@
 #include <utility>
 
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/master_handover.h"
+#include "server/connection/dismissal.h"
 
 namespace quoris::server {
 
 void StrandedClients::release() {
   Clients& clients = node_.connections.clients();
   subscribers_.clear();
+  // Redis Sentinel also disconnects the clients of a master that it demotes.
+  const bool has_sentinels =
+      node_.runtime.values().sentinel_port != 0 && node_.shared_data != nullptr;
+  if (has_sentinels) dismiss_master_clients(node_);
   for (Session* session : clients.all()) {
     if (session->is_follower || session->is_inner) continue;
     if (session->is_subscribed()) subscribers_.push_back(session->id());
+    // The client can resend a write that the switchover has held, instead of getting -READONLY.
+    if (session->is_dismissed && session->is_postponed()) clients.dismissal().begin_now(*session);
     if (!session->is_blocked() || session->blocked().is_for_work) continue;
     session->blocked().is_last = true;
     clients.interrupt(*session, UnblockReason::demoted);
@@ -24,8 +32,9 @@ void StrandedClients::release_at(const HostPort& redis) {
 }
 
 void StrandedClients::tick() {
+  Clients& clients = node_.connections.clients();
   for (const SessionId id : std::exchange(subscribers_, {})) {
-    if (Session* const session = node_.connections.clients().find(id)) session->close_after_reply();
+    if (Session* const session = clients.find(id)) clients.dismiss(*session);
   }
   const std::optional<PeerState> state = kill_ ? kill_->state() : std::nullopt;
   if (!state) return;

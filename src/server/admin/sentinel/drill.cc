@@ -47,12 +47,12 @@ void await_handover(Runtime& runtime, NodeNumber former, uint64_t waited_us,
       tick_us, [=, &runtime] { await_handover(runtime, former, waited_us + tick_us, done); }));
 }
 
-// With one partition the master is the primary, which drains its requests before it hands over.
-Drill plan_primary_handover(Runtime& runtime, NodeNumber master) {
-  return {.steps = {&topology::request_handover},
-          .then = [&runtime, master](const ChangeDone& done) {
-            await_handover(runtime, master, 0, done);
-          }};
+ChangeStep drill_record(NodeNumber master) {
+  return [master](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    const topology::Member* const former = map.find(master);
+    if (former == nullptr) return std::nullopt;
+    return topology::record_drill(map, *former);
+  };
 }
 
 }  // namespace
@@ -64,21 +64,25 @@ Drill plan_drill(Modules& node, std::string_view name, SentinelChannel channel) 
       std::ranges::count(master_names(cluster.map(), configured, channel), name) == 0) {
     return {.refusal = command::errors::kNoSuchMaster};
   }
-  const NodeNumber master = sole_master(node);
-  if (master == topology::kNoNode) return {.refusal = command::errors::kEveryNodeIsMaster};
+  if (sole_master(node) == topology::kNoNode) {
+    return {.refusal = command::errors::kEveryNodeIsMaster};
+  }
+  const NodeNumber master = topology::client_master(cluster.map());
   const NodeNumber next = next_master(cluster, master);
   if (next == topology::kNoNode) return {.refusal = command::errors::kNoGoodReplica};
-  if (cluster.map().partitions.size() == 1) return plan_primary_handover(node.runtime, master);
-  using Change = std::optional<topology::MapChange>;
-  // The role moves first, so that a disconnected client finds the new master.
-  return {.steps = {[next](const topology::ClusterMap& map) -> Change {
-                      return topology::record_client_master(map, next);
-                    },
-                    [master](const topology::ClusterMap& map) -> Change {
-                      const topology::Member* const former = map.find(master);
-                      if (former == nullptr) return std::nullopt;
-                      return topology::record_drill(map, *former);
-                    }}};
+  // The drill is recorded before the role moves, so that the master dismisses its clients ahead of
+  // the announcement. Older releases act only on the second record, which follows the move.
+  if (cluster.map().partitions.size() == 1) {
+    // The master is the primary, which drains its requests before it hands over.
+    return {.steps = {drill_record(master), &topology::request_handover},
+            .then = [&runtime = node.runtime, master](const ChangeDone& done) {
+              await_handover(runtime, master, 0, done);
+            }};
+  }
+  const auto move_role = [next](const topology::ClusterMap& map) {
+    return std::optional<topology::MapChange>(topology::record_client_master(map, next));
+  };
+  return {.steps = {drill_record(master), move_role, drill_record(master)}};
 }
 
 }  // namespace quoris::server

@@ -17,15 +17,19 @@ namespace {
 constexpr uint64_t kMasterDoubtMaxNs = 2'500 * kNsPerMs;
 
 bool is_master_in_doubt(const ClusterView& view) {
-  if (view.master == topology::kNoNode || view.master == view.self) return false;
-  const topology::ClusterMap& map = view.map();
-  const member::MemberStatus& shown =
-      view.statuses[static_cast<size_t>(map.find(view.master) - map.members.data())];
-  return !shown.is_linked || shown.state == member::DisplayState::suspect ||
-         shown.state == member::DisplayState::down;
+  return view.master != topology::kNoNode && seems_dead(view, view.master);
 }
 
 }  // namespace
+
+bool seems_dead(const ClusterView& view, NodeNumber node) {
+  if (node == view.self) return false;
+  const topology::ClusterMap& map = view.map();
+  const member::MemberStatus& shown =
+      view.statuses[static_cast<size_t>(map.find(node) - map.members.data())];
+  return !shown.is_linked || shown.state == member::DisplayState::suspect ||
+         shown.state == member::DisplayState::down;
+}
 
 bool refuse_discovery(NodeContext& context) {
   SharedData* const shared = context.node().shared_data;
@@ -44,6 +48,9 @@ void reply_with_living_master(NodeContext& context, ViewReply write) {
 }
 
 bool MasterQueries::should_delay(const ClusterView& view) {
+  if (view.master != topology::kNoNode && node_.cluster_admin->master_handover().is_pending()) {
+    return true;
+  }
   if (!is_master_in_doubt(view)) {
     doubt_since_ns_ = 0;
     return false;

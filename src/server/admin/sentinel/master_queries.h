@@ -4,6 +4,7 @@
 // successor. Many libraries give up if they are sent to the dead node again. So the reply waits
 // until the master is reachable or replaced. Limits: one reply per session; replies are delayed
 // only for the first seconds that the master seems dead, because a single broken link can last.
+// Replies also wait for a pending handover (master_handover.h).
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,9 @@ class NodeContext;
 
 // Writes a reply from the view at the time when the reply is due.
 using ViewReply = std::function<void(resp::ReplyWriter&, const ClusterView&)>;
+
+// REQUIRES: `node` is a member.
+[[nodiscard]] bool seems_dead(const ClusterView& view, NodeNumber node);
 
 // See ClientFailover::refuse_discovery().
 [[nodiscard]] bool refuse_discovery(NodeContext& context);

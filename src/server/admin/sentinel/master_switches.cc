@@ -32,6 +32,7 @@ MasterSwitches::Address MasterSwitches::current_master() const {
 }
 
 void MasterSwitches::refresh() {
+  if (node_.cluster_admin->master_handover().is_pending()) return;
   const LogIndex version = cluster_.map().version;
   if (version == seen_ && was_standby_ == node_.runtime.upstream().is_active()) return;
   if (!master_) master_ = current_master();
@@ -101,6 +102,7 @@ void MasterSwitches::resign() {
 }
 
 void MasterSwitches::announce_exit() {
+  node_.cluster_admin->master_handover().finish();
   refresh();
   if (node_.runtime.upstream().is_active()) return;
   const NodeNumber master = sole_master(node_);

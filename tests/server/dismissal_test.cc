@@ -1,0 +1,108 @@
+#include "server/connection/dismissal.h"
+
+#include <catch2/catch.hpp>
+
+#include "tests/server/node_fixture.h"
+
+namespace quoris::server::dismissal_test {
+namespace {
+
+struct Dismissed {
+  TestNode node;
+  TestClient client = node.connect();
+  TestClient other = node.connect();
+
+  void dismiss() { node.node().connections().clients().dismiss(client.session()); }
+
+  void run(uint64_t ms) {
+    for (uint64_t i = 0; i < ms; ++i) node.advance_ms(1);
+  }
+
+  [[nodiscard]] bool is_closed() { return client.stream().closed_after_write; }
+
+  [[nodiscard]] Dismissal::Progress progress() {
+    return node.node().connections().clients().dismissal().progress();
+  }
+};
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a pipeline that is arriving runs whole", "[server]") {
+  client.send("INCR n\r\n");
+  dismiss();
+  for (int i = 0; i < 3; ++i) {
+    run(30);
+    client.send("INCR n\r\n");
+  }
+  run(30);
+  CHECK(client.received() == ":1\r\n:2\r\n:3\r\n");  // the last reply would start the next pipeline
+  run(50);
+  CHECK(client.received() == ":4\r\n");
+  CHECK(is_closed());
+  client.send("INCR n\r\n");
+  CHECK(other.ask({"GET", "n"}) == "$1\r\n4\r\n");
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a transaction gets its replies at once", "[server]") {
+  client.ask({"WATCH", "n"});
+  dismiss();
+  CHECK(client.ask({"MULTI"}) == "+OK\r\n");
+  run(100);
+  CHECK(client.ask({"INCR", "n"}) == "+QUEUED\r\n");
+  client.send("EXEC\r\n");
+  run(80);
+  CHECK(client.received() == "*1\r\n:1\r\n");
+  CHECK(is_closed());
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a client that never pauses gets all replies", "[server]") {
+  dismiss();
+  for (int i = 0; i < 250; ++i) {
+    client.send("RPUSH list x\r\n");
+    run(1);
+  }
+  CHECK(is_closed());
+  const auto replies = std::ranges::count(client.received(), ':');
+  CHECK(other.ask({"LLEN", "list"}) == fmt::format(":{}\r\n", replies));
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: an idle worker is withdrawn at once", "[server]") {
+  client.ask({"BLPOP", "jobs", "0"});
+  run(1'000);
+  dismiss();
+  run(1);
+  CHECK(is_closed());
+  CHECK(progress() == Dismissal::Progress::done);
+  other.ask({"RPUSH", "jobs", "1"});
+  CHECK(other.ask({"LLEN", "jobs"}) == ":1\r\n");
+  CHECK(client.received().empty());
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a client that stays is awaited briefly", "[server]") {
+  client.ask({"PING"});
+  dismiss();
+  run(100);
+  CHECK(progress() == Dismissal::Progress::closing);
+  run(300);
+  CHECK(progress() == Dismissal::Progress::done);
+  CHECK_FALSE(client.stream().destroyed);
+  run(2'000);
+  CHECK(client.stream().destroyed);
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a held client that hangs up runs nothing", "[server]") {
+  ClientPause& pause = node.node().connections().client_pause();
+  pause.hold_new_clients();
+  TestClient patient = node.connect();
+  TestClient impatient = node.connect();
+  CHECK(patient.ask({"PING"}) == "+PONG\r\n");
+  CHECK(patient.ask({"INCR", "n"}).empty());
+  CHECK(impatient.ask({"INCR", "n"}).empty());
+  CHECK(other.ask({"INCR", "n"}) == ":1\r\n");
+  impatient.end_input();
+  pause.end_hold();
+  node.turn();
+  CHECK(patient.received() == ":2\r\n");
+  CHECK(other.ask({"INCR", "n"}) == ":3\r\n");
+}
+
+}  // namespace
+}  // namespace quoris::server::dismissal_test
