@@ -25,7 +25,7 @@ class Dismissal(FollowingTest):
             client.socket.settimeout(0.001)
             self.assertEqual(client.read_to_end(), b"")
         self.assertEqual(other.ask("RPUSH", "jobs", "a"), 1)
-        self.assertEqual(master.ask("LLEN", "jobs"), 1)
+        self.assertEqual(master.reply("LLEN", "jobs"), ":1\r\n")
         self.assertEqual(admin.raw("PING"), b"+PONG\r\n")
 
     def test_a_demoted_site_closes_the_connections_of_applications(self):

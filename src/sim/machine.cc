@@ -13,6 +13,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/failover/failover.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/monitoring/status_report.h"
@@ -166,6 +167,10 @@ void Machine::start() {
   life_->node->start();
   if (life_->member != nullptr) {
     world_.network().listen(host_, kClusterPort, life_->member->acceptor());
+    if (life_->node->runtime().values().sentinel_port != 0) {
+      world_.network().listen(host_, kSentinelPort,
+                              life_->node->modules().cluster_admin->sentinel_port());
+    }
     life_->member->start();
   }
   loop_.wake();

@@ -44,6 +44,7 @@ class Machine final : private server::NodeEdge,
  public:
   static constexpr uint16_t kClientPort = 6379;
   static constexpr uint16_t kClusterPort = 16379;
+  static constexpr uint16_t kSentinelPort = 26379;  // open if `sentinel-port` is set
   static constexpr const char* kDirectory = "data";
   static constexpr uint64_t kSupervisorUs = 1'000'000;
   static constexpr size_t kKeyspaces = 1'000;  // more than there are machines

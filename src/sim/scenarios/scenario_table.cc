@@ -70,6 +70,7 @@ extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
 extern const ScenarioRow kReplicaofScenario;
+extern const ScenarioRow kResendingClientsScenario;
 extern const ScenarioRow kRoundTripsScenario;
 extern const ScenarioRow kSameSeedsScenario;
 extern const ScenarioRow kRollingRestartScenario;
@@ -169,6 +170,7 @@ constexpr std::array kScenarioRows = {
     &kRenamesScenario,               //
     &kRenewedTtlsScenario,           //
     &kReplicaofScenario,             //
+    &kResendingClientsScenario,      //
     &kRoundTripsScenario,            //
     &kSameSeedsScenario,             //
     &kRollingRestartScenario,        //
