@@ -590,6 +590,9 @@ class Clusters(CopyTest):
         self.copy(*cluster.nodes, status=2, says="the same server or cluster")
         source = cluster.nodes[0]
         seed(source)
+        write(source, "ACL SETUSER bob on >word ~* +@read +select +info")
+        self.quoris("verify", f"redis://bob:word@127.0.0.1:{ports[0]}", url(self.target),
+                    status=2, says="only some slots")
         write(source, f"ACL SETUSER ann on >word {READER} +consistency +nodes", "SELECT 3",
               "SET other 1")
         self.begin("copy", f"redis://ann:word@127.0.0.1:{ports[0]}", url(self.target), "--follow")

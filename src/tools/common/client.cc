@@ -19,7 +19,10 @@ Client::Client(Edge edge, Options options, std::function<void()> on_wait)
 // A step without a `failure` text is optional.
 Status Client::handshake_step(std::initializer_list<std::string_view> words,
                               std::string_view failure) {
-  const Result<resp::Value> reply = connection_->ask(words);
+  return judge_handshake(connection_->ask(words), failure);
+}
+
+Status Client::judge_handshake(const Result<resp::Value>& reply, std::string_view failure) {
   if (!reply) return reply.error();
   const std::string_view error = resp::error_in(*reply);
   const bool is_turned_away = error.starts_with("ERR max number") || error.starts_with("DENIED");
@@ -52,12 +55,29 @@ Status Client::connect() {
   } else if (!options_.cluster_id.empty()) {
     done = enter_cluster();
   } else {
-    // After ASKING, a Quoris node that redirects other clients serves this one itself.
-    done = handshake_step({"ASKING"}, {});
+    done = ask_for_all_keys();
   }
   if (options_.mode == Mode::importing) connection_->prefix_asking();
   if (!done || db_ == DbIndex{0}) return done;
   return handshake_step({"SELECT", std::to_string(raw(db_))}, "cannot select the database");
+}
+
+// After ASKING, a Quoris node that redirects other clients serves this one itself. Without it, a
+// scan there would silently cover only that node's keys.
+Status Client::ask_for_all_keys() {
+  const Result<resp::Value> asked = connection_->ask({"ASKING"});
+  Status done = judge_handshake(asked, {});
+  if (!done || !resp::error_in(*asked).starts_with("NOPERM")) return done;
+  const Result<resp::Value> info = connection_->ask({"INFO", "server"});
+  if (!info) return info.error();
+  if (info_field(*info, "quoris_version").empty()) return ok();
+  const Result<resp::Value> probe = connection_->ask({"EXISTS", "{a}", "{b}"});
+  if (!probe) return probe.error();
+  const std::string_view error = resp::error_in(*probe);
+  if (!error.starts_with("CROSSSLOT") && !error.starts_with("MOVED")) return ok();
+  return Error{
+      Errc::invalid_argument,
+      connection_->close("this port serves only some slots; give the user +asking").message};
 }
 
 Status Client::enter_cluster() {

@@ -110,6 +110,8 @@ class Client {
  private:
   [[nodiscard]] Status connect();
   [[nodiscard]] Status enter_cluster();
+  [[nodiscard]] Status ask_for_all_keys();
+  [[nodiscard]] Status judge_handshake(const Result<resp::Value>& reply, std::string_view failure);
   [[nodiscard]] Status handshake_step(std::initializer_list<std::string_view> words,
                                       std::string_view failure);
 

@@ -123,7 +123,11 @@ bool Connection::wait_until(const std::function<bool()>& is_done) {
     if (!is_open() || before != std::pair(received_, stream_->unsent())) {
       moved_us = env_.monotonic_us();
     } else if (env_.monotonic_us() > moved_us + silence_us_) {
-      close("the server doesn't answer; it may be frozen, overloaded, or paused by CLIENT PAUSE");
+      // A plain port of Redis takes a TLS handshake for an unfinished command.
+      const bool may_be_plain = received_ == 0 && stream_->is_encrypted();
+      close(fmt::format(
+          "the server doesn't answer; {}it may be frozen, overloaded, or paused by CLIENT PAUSE",
+          may_be_plain ? "this port may not speak TLS, or " : ""));
     }
     on_wait_();
   }
