@@ -12,8 +12,19 @@ from support.harness import ORACLE, ROOT, wait_until
 from support.links import read
 from support.node_packages import install, script_command, script_environment
 from support.peers import newest
+from support.resp import Client
 
 NAME = "shop"
+
+
+def writes_through(sentinel_port):
+    """Finds the master as Lettuce and rueidis do, which ask no second sentinel."""
+    with Client(("127.0.0.1", sentinel_port)) as sentinel:
+        named = sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
+    if not named:
+        return False
+    with Client((named[0].decode(), int(named[1]))) as master:
+        return master.raw("SET", "order", "paid") == b"+OK\r\n"
 
 
 class Sentinel(RealSentinel):
@@ -80,7 +91,7 @@ class OfRedis(FollowingTest):
     def test_every_job_runs_once_there_and_back(self):
         if reason := install():
             self.skipTest(reason)
-        ports = [sentinel.port for sentinel in self.sentinels] + self.sentinel_ports
+        ports = self.sentinel_ports + [sentinel.port for sentinel in self.sentinels]
         application = self.enterContext(subprocess.Popen(
             script_command("moving_queue.cjs", *ports), env=script_environment(), text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE))
@@ -109,6 +120,7 @@ class OfRedis(FollowingTest):
                 wait_until(lambda: info_of(demoted[-1])["master_failover_state"] == "no-failover",
                            "the roles have changed", PATIENCE_S)
                 wait_for_link(server)
+                wait_until(lambda: writes_through(ports[0]), "the first sentinel serves", PATIENCE_S)
                 print(0, file=application.stdin, flush=True)
                 self.assertEqual(application.stdout.readline(), "running\n")
 
