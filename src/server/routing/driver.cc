@@ -36,6 +36,10 @@ constexpr std::string_view kReplicaMissing =
     "-UNAVAILABLE nothing was done: ALL needs every replica of these keys, and one is "
     "unavailable\r\n";
 
+constexpr std::string_view kPrimaryOrReplicaMissing =
+    "-NOPRIMARY nothing was done: the primary of these keys, or a replica that a read at ALL "
+    "needs, could not be reached in time\r\n";
+
 constexpr std::string_view kHarmfulRead =
     "-ERR this command stalled or crashed its primary, so it was not retried\r\n";
 
@@ -269,7 +273,9 @@ std::string_view Driver::error_reply(Outcome outcome, SessionId id) const {
     return errors::kClusterDown;
   }
   if (outcome == Outcome::unavailable) return kReplicaMissing;
-  return shared_.replication().is_cut_off() ? errors::kCutOffReply : errors::kNoPrimary;
+  if (shared_.replication().is_cut_off()) return errors::kCutOffReply;
+  const bool reads_at_all = session != nullptr && session->consistency.read == Level::all;
+  return reads_at_all ? kPrimaryOrReplicaMissing : errors::kNoPrimary;
 }
 
 void Driver::count(const AskedAt& asked, Outcome outcome, uint64_t took_ns) {

@@ -496,7 +496,8 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::data,
      .kind = YesNo{&V::replica_read_only},
      .help = "Refuses writes from clients while REPLICAOF runs. With `no` they are accepted, but "
-             "the source may overwrite them."},
+             "the source may overwrite them. It has no effect on a member that only reports the "
+             "role `slave`, which accepts writes."},
     {.name = "replica-serve-stale-data",
      .alias = "slave-serve-stale-data",
      .group = SettingGroup::data,
@@ -646,9 +647,10 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis,
      .kind = MemorySize{.field = &V::replication_buffer_limit, .low = kMiB, .high = kUint64Max},
      .help = "Memory limit, per peer node, for changes that the peer has not yet received. This "
-             "memory is in addition to `maxmemory`. A replica that falls further behind needs a "
-             "resync. Requests are throttled while replies and unacknowledged writes exceed a "
-             "fraction of this limit. The memory budget may lower the default."},
+             "memory is in addition to `maxmemory`. A replica that falls further behind catches up "
+             "from the backlog, or else by a resync. Requests are throttled while replies and "
+             "unacknowledged writes exceed a fraction of this limit. The memory budget may lower "
+             "the default."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
