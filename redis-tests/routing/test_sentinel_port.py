@@ -31,7 +31,7 @@ EQUAL_REPLIES = """PING; PING a; PING a b; ROLE; ROLE a; GET a; SET a b; SELECT 
     PSUBSCRIBE b*; PING; PING a; ROLE; UNSUBSCRIBE b; UNSUBSCRIBE; PUNSUBSCRIBE; PING; ACL; ACL a;
     ACL WHOAMI; ACL USERS; COMMAND a; COMMAND INFO get role client|id; COMMAND DOCS get;
     COMMAND GETKEYS get a; COMMAND LIST FILTERBY PATTERN r*; SENTINEL RESET a;
-    SENTINEL PENDING-SCRIPTS"""
+    SENTINEL PENDING-SCRIPTS; CLIENT TRACKING ON OPTIN; CLIENT TRACKING OFF; CLIENT TRACKING a"""
 
 
 def setUpModule():
@@ -103,7 +103,6 @@ class WithoutLogin(unittest.TestCase):
                               ports)
         self.assertCountEqual([each["port"] for each in self.cluster.query(master, "SENTINELS")],
                               [str(node.sentinel[1]) for node in replicas])
-        self.assertEqual(master.info("replication")["connected_slaves"], "2")
         for node in replicas:
             self.assertEqual(node.ask("ROLE")[:4], ["slave", master.host, master.port, "connected"])
             self.assertEqual(node.ask("HELLO")["role"], "replica")
@@ -301,7 +300,49 @@ class Sites(ToolTest):
                      "the standby names its source", PATIENCE_S, 0.05)
 
 
+class Losses(unittest.TestCase):
+    def test_connected_slaves_is_what_wait_reaches(self):
+        cluster = start_with_sentinels(self.addCleanup, "--auto-split", "no")
+        member = cluster.others(cluster.master())[0]
+        cluster.start(1)
+        master, follower = cluster.master(), start_oracle()
+        self.addCleanup(follower.stop)
+        follow(follower, master)
+
+        def assert_connected(count):
+            cluster.wait(lambda: master.info("replication")["connected_slaves"] == str(count),
+                         f"{count} replicas count", PATIENCE_S)
+            self.assertEqual(master.ask("WAIT", count, 0), count)
+
+        assert_connected(2)
+        self.assertIn("slave3", master.info("replication"))
+        self.assertEqual(len(master.ask("ROLE")[2]), 4)
+        member.kill()
+        assert_connected(1)
+
+    def test_a_crash_disconnects_subscribers_except_at_any(self):
+        cluster = start_with_sentinels(self.addCleanup)
+        master = cluster.master()
+        member = cluster.others(master)[0]
+        usual, relaxed = (self.enterContext(member.client()) for _ in range(2))
+        relaxed.call("CONSISTENCY", "ANY")
+        for client in (usual, relaxed):
+            client.call("SUBSCRIBE", "results")
+        master.kill()
+        self.assertEqual(usual.read_to_end(), b"")
+        self.assertEqual(relaxed.call("PING"), [b"pong", b""])
+
+
 class Isolated(unittest.TestCase):
+    def test_a_replica_names_its_last_known_master(self):
+        cluster = start_with_sentinels(self.addCleanup)
+        master = cluster.master()
+        member = cluster.others(master)[0]
+        cluster.cut_off(member)
+        cluster.wait(lambda: "s_down" in cluster.query(member, "MASTER")["flags"],
+                     "it knows that it is cut off", PATIENCE_S)
+        self.assertEqual(cluster.named_port(member), master.port)
+
     def test_the_master_steps_back_but_is_no_standby(self):
         cluster = start_with_sentinels(self.addCleanup)
         old = cluster.master()
@@ -314,7 +355,7 @@ class Isolated(unittest.TestCase):
         info = old.info("replication")
         self.assertEqual([info[name] for name in ("role", "master_link_status", "site_role")],
                          ["slave", "down", "source"])
-        self.assertIsNone(cluster.named_port(old))
+        self.assertIn(cluster.named_port(old), [node.port for node in cluster.others(old)])
         self.assertRegex(outside.read().raw.decode(), rf"(?s)\+sdown.* {old.port}")
         old.ask("FAULT", "CLEAR")
         self.assertRegex(outside.read().raw.decode(), rf"(?s)-sdown.* {old.port}")

@@ -67,6 +67,7 @@ TEST_CASE("one master: an isolated node is neither master nor standby in INFO", 
   const std::string info = members.ask(2, {"INFO", "replication"});
   CHECK(has(info, "\nrole:unavailable\r"));
   CHECK(has(info, "\nsite_role:source\r"));
+  CHECK(members.ask(2, {"ROLE"}).starts_with("*3\r\n$11\r\nunavailable\r\n"));
   CHECK(has(members.ask(1, {"INFO", "replication"}), "\nrole:master\r"));
 }
 

@@ -64,6 +64,26 @@ TEST_CASE("SENTINEL: a node names itself as the master, by host and port", "[ser
   CHECK(address == "*2\r\n$8\r\n10.0.0.2\r\n$4\r\n7001\r\n");
 }
 
+TEST_CASE("SENTINEL: a cut-off sentinel port names a member beyond the partition", "[server]") {
+  const Trio cluster;
+  SentinelView view = view_of(cluster.map, 1);
+  view.channel = SentinelChannel::sentinel_port;
+  view.knows_master = false;
+  view.cluster.statuses[2].is_linked = false;
+  const auto named_with_master = [&view](uint16_t master) {
+    view.cluster.master = NodeNumber{master};
+    return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) {
+      write_master_address(reply, view, "mymaster");
+    });
+  };
+  CHECK(named_with_master(2) == "*-1\r\n");  // it is only catching up
+  view.is_cut_off = true;
+  CHECK_THAT(named_with_master(2), Catch::Contains("10.0.0.3"));
+  view.cluster.statuses[1].is_linked = false;
+  CHECK_THAT(named_with_master(3), Catch::Contains("10.0.0.3"));
+  CHECK_THAT(named_with_master(1), Catch::Contains("10.0.0.2"));
+}
+
 TEST_CASE("SENTINEL: a client that speaks TLS is told ports for that", "[server]") {
   Trio cluster;
   for (const NodeNumber number : topology::testing::nodes({1, 2})) {

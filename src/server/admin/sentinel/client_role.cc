@@ -35,6 +35,11 @@ bool can_serve_clients(Modules& node) {
   });
 }
 
+// Not `slave`, which tools and scripts from before `site_role` take for a demoted site.
+std::string_view writer_role(Modules& node) {
+  return can_serve_clients(node) ? "master" : "unavailable";
+}
+
 struct MasterLink {
   HostPort master{.host = "?", .port = 0};
   bool is_up = false;
@@ -82,11 +87,34 @@ void write_member_link(Modules& node, InfoWriter& out) {
   out.add("replica_announced", 1);
 }
 
+// Returns how many replicas WAIT can report: all of a partition's, or else a majority of them.
+size_t waitable_replicas(Modules& node) {
+  const topology::ClusterMap& map = node.runtime.cluster()->map();
+  bool are_all_in_sync = std::ranges::all_of(
+      node.shared_data->replication().peer_progress(),
+      [](const member::PeerProgress& peer) { return peer.in_sync == peer.replicas; });
+  size_t replicas = topology::kReplicationFactorMax;
+  for (const topology::Partition& partition : map.partitions) {
+    replicas = std::min(replicas, partition.replicas.size());
+    for (const NodeNumber number : partition.replicas) {
+      if (map.find(number)->state == topology::MemberState::down) are_all_in_sync = false;
+    }
+  }
+  return are_all_in_sync ? replicas - 1 : replicas / 2;
+}
+
+// Redisson sends WAIT for this many replicas behind each lock. WAIT counts no spare or follower.
+size_t connected_slaves(Modules& node, ClientPort port, size_t followers, size_t members) {
+  if (!has_sentinel_roles(node, port) || node.shared_data == nullptr || node.replicaof.is_active())
+    return followers + members;
+  return std::min(members, waitable_replicas(node));
+}
+
 // Followers come first, so that their numbers don't depend on the node that is asked.
 void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
   const std::vector<FollowerStatus> followers = node.followers->list();
   const std::vector<MemberReplica> members = member_replicas(node, port);
-  out.add("connected_slaves", followers.size() + members.size());
+  out.add("connected_slaves", connected_slaves(node, port, followers.size(), members.size()));
   size_t index = 0;
   for (const FollowerStatus& one : followers) {
     out.line("slave{}:ip={},port={},state={},offset={},lag={}", index++, one.host, one.port,
@@ -111,7 +139,7 @@ void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply)
     reply.bulk_integer(static_cast<int64_t>(offset));
   };
   reply.array(3);
-  reply.bulk("master");
+  reply.bulk(writer_role(node));
   reply.integer(static_cast<int64_t>(end));
   reply.array(followers.size() + members.size());
   for (const FollowerStatus& one : followers) add(one.host, one.port, one.acknowledged);
@@ -147,8 +175,7 @@ void write_role_fields(Modules& node, ClientPort port, InfoWriter& out) {
     out.add("role", "slave");
     write_member_link(node, out);
   } else {
-    // Not `slave`, which tools and scripts from before `site_role` take for a demoted site.
-    out.add("role", can_serve_clients(node) ? "master" : "unavailable");
+    out.add("role", writer_role(node));
   }
   write_slave_lines(node, port, out);
 }

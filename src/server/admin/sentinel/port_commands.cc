@@ -160,6 +160,14 @@ void port_client_setinfo(PortCall& call) {
   call.reply.ok();
 }
 
+// rueidis turns tracking on at sentinels too. The port has no keys, so the options mean nothing.
+void port_client_tracking(PortCall& call) {
+  if (!command::is(call.arguments[2], "ON") && !command::is(call.arguments[2], "OFF")) {
+    return call.reply.error(errors::kSyntax);
+  }
+  call.reply.ok();
+}
+
 void port_acl_whoami(PortCall& call) { call.reply.bulk(access::User::kDefaultName); }
 
 void port_acl_users(PortCall& call) {
@@ -370,6 +378,7 @@ constexpr auto kPortCommands = std::to_array<PortCommand>({
     {"client|id", 2, &port_client_id},
     {"client|setinfo", 4, &port_client_setinfo},
     {"client|setname", 3, &port_client_setname},
+    {"client|tracking", -3, &port_client_tracking},
     {"sentinel", -2},
     {"sentinel|ckquorum", 3, &port_query<write_quorum>},
     {"sentinel|failover", 3, &port_failover},

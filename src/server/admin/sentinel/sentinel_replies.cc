@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -101,15 +102,36 @@ void write_fields(resp::ReplyWriter& reply, const InstanceFields& fields) {
   }
 }
 
+// Returns a member that is probably on the majority's side: the last known master, unless it is on
+// this node's side. Any member serves a client, and libraries that check its role ask elsewhere.
+const Member* member_beyond_partition(const ClusterView& view) {
+  const std::vector<Member>& members = view.map().members;
+  const Member* found = nullptr;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (view.statuses[i].is_linked || members[i].state != topology::MemberState::up) continue;
+    if (found == nullptr || members[i].number == view.master) found = &members[i];
+  }
+  return found != nullptr || view.master == view.self ? found : view.map().find(view.master);
+}
+
+// Lettuce and Redisson take a nil from the first sentinel that they reach as final.
+std::optional<HostPort> master_address(const SentinelView& view) {
+  if (view.knows_master) return named_master(view).address;
+  if (!view.is_cut_off || view.source || view.channel != SentinelChannel::sentinel_port) return {};
+  const Member* const member = member_beyond_partition(view.cluster);
+  if (member == nullptr) return {};
+  return instance_of(view.cluster, *member).address;
+}
+
 }  // namespace
 
 void write_master_address(resp::ReplyWriter& reply, const SentinelView& view,
                           std::string_view name) {
-  if (!view.has_name(name) || !view.knows_master) return reply.null_array();
-  const HostPort master = named_master(view).address;
+  const std::optional<HostPort> master = view.has_name(name) ? master_address(view) : std::nullopt;
+  if (!master) return reply.null_array();
   reply.array(2);
-  reply.bulk(master.host);
-  reply.bulk_integer(master.port);
+  reply.bulk(master->host);
+  reply.bulk_integer(master->port);
 }
 
 void write_master(resp::ReplyWriter& reply, const SentinelView& view, std::string_view name) {

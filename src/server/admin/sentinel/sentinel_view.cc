@@ -10,16 +10,6 @@
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
-namespace {
-
-// A node names no master while it is isolated, or while it still has the map from before its
-// restart. Clients then ask another node.
-bool knows_master(Modules& node) {
-  if (node.shared_data != nullptr && node.shared_data->replication().is_cut_off()) return false;
-  return sole_master(node) == topology::kNoNode || has_current_map(*node.runtime.cluster());
-}
-
-}  // namespace
 
 bool SentinelView::has_name(std::string_view name) const {
   return std::ranges::find(names, name) != names.end();
@@ -39,7 +29,10 @@ SentinelView sentinel_view(Modules& node, ClusterView cluster, SentinelChannel c
   }
   view.names =
       master_names(view.cluster.map(), node.runtime.values().sentinel_master_name, channel);
-  view.knows_master = knows_master(node);
+  view.is_cut_off = node.shared_data != nullptr && node.shared_data->replication().is_cut_off();
+  // A node may still have the map from before its restart.
+  view.knows_master = !view.is_cut_off && (sole_master(node) == topology::kNoNode ||
+                                           has_current_map(*node.runtime.cluster()));
   return view;
 }
 

@@ -20,6 +20,7 @@ struct SentinelView {
   SentinelChannel channel = SentinelChannel::data_port;
   std::vector<std::string> names{};  // of the master; none if there is nothing to show
   bool knows_master = true;          // if not, the master is shown as down
+  bool is_cut_off = false;           // it will not learn of the master, so it has to guess
   std::optional<HostPort> source{};  // a standby names its source as the master
   bool offers_replicas = true;
   MemberOffsets offsets{};  // set only for REPLICAS
