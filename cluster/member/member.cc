@@ -52,7 +52,10 @@ void Member::start() {
   control_->check_for_original(transport_, [this] { bus().start(); });
 }
 
-void Member::stop(std::function<void()> done) { control_->stop(std::move(done)); }
+void Member::stop(std::function<void()> done) {
+  is_stopping_ = true;
+  control_->stop(std::move(done));
+}
 
 StreamAcceptor& Member::acceptor() { return bus(); }
 

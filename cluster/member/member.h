@@ -105,6 +105,10 @@ class Member final : public TurnHandler {
 
   // --- queries -----------------------------------------------------------------------------------
   [[nodiscard]] bool is_member() const;
+
+  // Returns true from the call of stop() on.
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+
   // Returns this node's number, or 0 until it has joined. The number never changes afterwards.
   [[nodiscard]] NodeNumber number() const;
   [[nodiscard]] BootNumber boot() const;
@@ -284,6 +288,7 @@ class Member final : public TurnHandler {
   NewData indexes_;
   topology::SlotsPorts slots_ports_;
   LogIndex confirmed_split_phase_{0};
+  bool is_stopping_ = false;
 
   Transport& transport_;
   Clock& clock_;

@@ -10,7 +10,6 @@
 namespace quoris::member {
 
 MessageOrder::MessageOrder(NodeNumber self, BootNumber boot) : self_(self) {
-  constexpr unsigned kMessageBitsPerBoot = 44;
   peers_[self].arrived = uint64_t{raw(boot)} << kMessageBitsPerBoot;
 }
 
@@ -96,6 +95,16 @@ MessageOrder::Published MessageOrder::publish(const MessageView& message, uint64
                  .since_us = now_us});
   }
   return published;
+}
+
+std::optional<MessageOrder::Origin> MessageOrder::origin_of(const Notification& part) {
+  if (part.kind != Notification::Kind::ordered_message) return std::nullopt;
+  FieldReader reader(part.text);
+  Stamp stamp;  // the first field of the Header
+  if (!reader.get(stamp)) return std::nullopt;
+  return Origin{.node = stamp.node,
+                .boot = static_cast<uint32_t>(stamp.number >> kMessageBitsPerBoot),
+                .number = stamp.number};
 }
 
 void MessageOrder::set_skipped(NodeNumber to, bool is_skipped) {

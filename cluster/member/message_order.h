@@ -59,6 +59,20 @@ class MessageOrder {
 
   [[nodiscard]] Published publish(const MessageView& message, uint64_t now_us);
 
+  struct Origin {
+    NodeNumber node{0};
+    uint32_t boot = 0;    // see short_boot()
+    uint64_t number = 0;  // the same for all parts of a message
+  };
+
+  // Returns as much of a boot number as a message carries.
+  [[nodiscard]] static uint32_t short_boot(BootNumber boot) {
+    return static_cast<uint32_t>(raw(boot) << kMessageBitsPerBoot >> kMessageBitsPerBoot);
+  }
+
+  // Returns nothing if the notification is no part of a message.
+  [[nodiscard]] static std::optional<Origin> origin_of(const Notification& part);
+
   // Records whether the latest published message was withheld from `to`.
   void set_skipped(NodeNumber to, bool is_skipped);
 
@@ -91,6 +105,8 @@ class MessageOrder {
   [[nodiscard]] size_t bytes() const;
 
  private:
+  static constexpr unsigned kMessageBitsPerBoot = 44;
+
   // Identifies a message. The high bits of `number` are the boot number of its publisher.
   struct Stamp {
     NodeNumber node{0};

@@ -49,7 +49,8 @@ struct Notification {
     // Messages of the channel `subject` were dropped, or of any channel if `text` is not empty.
     // Needs Feature::client_limits.
     messages_lost = 42,
-    filter_lease = 41,  // see src/server/routing/message_filter.h
+    message_tally = 43,  // see message_tally.h; needs Feature::client_limits
+    filter_lease = 41,   // see src/server/routing/message_filter.h
     // `text` lists the followers that the sender serves.
     followers = 46,
     // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.

@@ -19,6 +19,7 @@
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/member/message_order.h"
+#include "cluster/member/message_tally.h"
 #include "cluster/member/messages.h"
 #include "cluster/member/primary_transfers.h"
 #include "cluster/member/replica_recovery.h"
@@ -98,6 +99,7 @@ struct Replication::Arrived {
 Replication::Replication(const Parts& parts)
     : parts_(parts),
       standalone_keys_(parts.member, parts.store, parts.outbox),
+      message_tally_(std::make_unique<MessageTally>()),
       primary_transfers_(std::make_unique<PrimaryTransfers>(parts.member)) {
   parts_.member.connect(*this);
 }
@@ -334,6 +336,7 @@ void Replication::receive() {
   entered_map_ = replicator_->map_version();  // a fork may have waited, or have taken long
   if (is_leased_ && !awaits_fork()) replicator_->open();
   follow_links();
+  watch_publishers();
   // Start the transfers first, so that new requests wait for another primary instead of failing.
   if (std::exchange(has_disk_failed_, false)) hand_over();
   for (auto& [from, frame] : std::exchange(arrived_, {})) {
@@ -354,11 +357,14 @@ void Replication::receive() {
       parts_.member.note_bottleneck(peer);
     if (++ticks_ % kTicksBetweenScans == 0) {
       send_skip_notices(true);
+      send_tallies();
+      message_tally_->tick(parts_.member.map(), clock_us());
       renew_sequencer_epoch();
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
-      parts_.member.set_has_hints(keeps_something());
+      may_depart_ = !keeps_something();
+      parts_.member.set_has_hints(!may_depart_);
       if (parts_.member.has_lease() && !awaits_fork()) {
         readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
                           parts_.env.clock.monotonic_ns() / kNsPerUs);
@@ -384,6 +390,7 @@ void Replication::follow_links() {
   for (const LinkChange& link : std::exchange(links_, {})) {
     routes_->on_link(link.member, link.is_up);
     replicator_->on_link(link.member, link.is_up);
+    if (link.is_up) repeat_tally(link.member);
   }
   for (const auto& [member, is_up] : routes_->take_route_changes()) {
     parts_.log.write(LogLevel::verbose, "cluster: node {} {}", raw(member),
@@ -391,6 +398,7 @@ void Replication::follow_links() {
                              "their traffic. Check the network between the two"
                            : "is no longer reachable");
     replicator_->on_link(member, is_up);
+    if (is_up) repeat_tally(member);
   }
 }
 
@@ -504,6 +512,7 @@ bool Replication::publish(const MessageView& message) {
 
 void Replication::set_has_subscribers(bool has_subscribers) {
   message_order_->set_has_subscribers(has_subscribers);
+  message_tally_->set_has_subscribers(has_subscribers, clock_us());
 }
 
 void Replication::send_skip_notice(NodeNumber to) {
@@ -527,6 +536,7 @@ void Replication::queue_notification(Notification notification) {
   if (MessageWatcher::installed != nullptr) [[unlikely]] {
     MessageWatcher::installed->on_notification(raw(notification.kind));
   }
+  message_tally_->take(notification, clock_us());
   if (!message_order_->take(notification, clock_us())) {
     return notifications_.push_back(std::move(notification));
   }
@@ -544,6 +554,10 @@ void Replication::on_turn_end() {
   if (!message_backlogs_.empty()) [[unlikely]]
     drain_message_backlogs();
   send_skip_notices(false);
+  if (parts_.member.is_stopping() || may_depart_ || is_tally_final_) [[unlikely]] {
+    is_tally_final_ = has_published_all();
+    send_tallies();
+  }
   if (std::exchange(has_sent_, false)) parts_.member.links().flush();
 }
 
@@ -575,7 +589,10 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
     return Error{Errc::limit_exceeded, "an earlier data message was dropped for lack of memory"};
   }
   if (auto* notification = std::get_if<Notification>(&*message)) {
-    if (!has_begun()) return ok();
+    if (!has_begun()) {
+      message_tally_->take(*notification, clock_us());  // there is no subscriber to miss it yet
+      return ok();
+    }
     if (routes_->take(from.number, *notification)) {
       for (Notification& relayed : routes_->take_notifications()) {
         queue_notification(std::move(relayed));

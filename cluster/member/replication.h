@@ -60,6 +60,7 @@ class ReplicaRecovery;
 class PrimaryTransfers;
 class Member;
 class MessageOrder;
+class MessageTally;
 class Routes;
 struct RecoveredReplicas;
 
@@ -79,6 +80,8 @@ class Replication final : public DataPath, public store::BatchListener {
     // Called just before the store is divided into partitions.
     std::function<void()> before_fork = {};
     ReplicaBudget* budget = nullptr;  // null if memory has no limit
+    // Returns true while messages wait for their writes to commit. May be empty.
+    std::function<bool()> holds_messages = {};
   };
 
   // Registers this object with the member. REQUIRES: the member has not been started.
@@ -246,6 +249,12 @@ class Replication final : public DataPath, public store::BatchListener {
   // Makes the other nodes disconnect the channel's subscribers, for a message that was dropped.
   void announce_lost_message(std::string_view channel);
 
+  // Returns true once after this node may have missed messages, by the unplanned loss of a node or
+  // link (message_tally.h).
+  [[nodiscard]] bool take_message_loss();
+  // Causes such a loss on all nodes, for messages of a write whose outcome stays unknown here.
+  void note_abandoned_messages();
+
   // Sets who is asked for the memory of a long message that arrives. REQUIRES: has_begun().
   void set_message_memory_check(std::function<bool(size_t bytes)> take_memory);
 
@@ -336,6 +345,11 @@ class Replication final : public DataPath, public store::BatchListener {
   void send_message(NodeNumber to, std::vector<Notification>& parts,
                     std::vector<MessageBacklog::Part>& shared);
   void drain_message_backlogs();
+  [[nodiscard]] bool has_published_all() const;
+  void send_tally(NodeNumber to);
+  void repeat_tally(NodeNumber to);
+  void send_tallies();
+  void watch_publishers();
   [[nodiscard]] bool is_reachable(NodeNumber node) const;
   void send_skip_notice(NodeNumber to);
   void send_skip_notices(bool to_all);
@@ -364,6 +378,7 @@ class Replication final : public DataPath, public store::BatchListener {
   Parts parts_;
   StandaloneKeys standalone_keys_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // from watch() until begin()
+  std::unique_ptr<MessageTally> message_tally_;
 
   // The following members are created by begin().
   std::unique_ptr<data::Network> frames_;
@@ -388,6 +403,9 @@ class Replication final : public DataPath, public store::BatchListener {
   std::map<NodeNumber, uint64_t> congested_since_us_;
   std::map<NodeNumber, MessageBacklog> message_backlogs_;  // none is empty
   bool has_congested_notification_ = false;
+  LogIndex watched_map_{0};      // the last version that `message_tally_` has seen
+  bool is_tally_final_ = false;  // has_published_all(), as of the last turn's end
+  bool may_depart_ = false;      // keeps_something() was false at the last scan
 
   // Whether anything has happened since the last receive().
   bool has_events_ = false;

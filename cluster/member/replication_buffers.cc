@@ -7,6 +7,7 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/message_order.h"
+#include "cluster/member/message_tally.h"
 #include "cluster/member/messages.h"
 #include "cluster/member/replication.h"
 #include "cluster/member/routes.h"
@@ -71,11 +72,13 @@ bool Replication::send_message_part(NodeNumber to, const Notification& part) {
   }
   if (routes_->has(to)) {
     routes_->notify(to, part);
-    return true;
+  } else {
+    const bus::SendResult result = bus::Channel<DataMessages>(parts_.member.links()).send(to, part);
+    if (result != bus::SendResult::sent && result != bus::SendResult::too_large) return false;
+    has_sent_ = true;
   }
-  const bus::SendResult result = bus::Channel<DataMessages>(parts_.member.links()).send(to, part);
-  has_sent_ = has_sent_ || result == bus::SendResult::sent;
-  return result == bus::SendResult::sent || result == bus::SendResult::too_large;
+  message_tally_->note_addressed(to, part, clock_us());
+  return true;
 }
 
 void Replication::send_message(NodeNumber to, std::vector<Notification>& parts,
@@ -86,7 +89,8 @@ void Replication::send_message(NodeNumber to, std::vector<Notification>& parts,
   size_t sent = 0;
   if (!message_backlogs_.contains(to)) [[likely]] {
     while (sent < parts.size() && send_message_part(to, part_at(sent))) ++sent;
-    if (sent == parts.size() || !is_reachable(to)) return;
+    if (sent == parts.size()) return;
+    if (!is_reachable(to)) return message_tally_->note_addressed(to, part_at(sent), clock_us());
   }
   while (shared.size() < parts.size()) {
     shared.push_back(std::make_shared<const Notification>(std::move(parts[shared.size()])));
@@ -130,6 +134,51 @@ void Replication::announce_lost_message(std::string_view channel) {
     if (member.number != parts_.member.number())
       message_backlogs_[member.number].note_lost(channel);
   }
+}
+
+// --- tallies -------------------------------------------------------------------------------------
+
+bool Replication::take_message_loss() { return message_tally_->take_loss(clock_us()); }
+
+void Replication::note_abandoned_messages() {
+  message_tally_->note_dropped(parts_.member.map(), clock_us());
+}
+
+bool Replication::has_published_all() const {
+  if (!parts_.member.is_stopping() && !may_depart_) return false;
+  if (parts_.holds_messages && parts_.holds_messages()) return false;
+  for (uint16_t i = 0; i < partitions(); ++i) {
+    if (is_led_here(PartitionIndex{i})) return false;
+  }
+  return true;
+}
+
+void Replication::send_tally(NodeNumber to) {
+  if (!is_reachable(to) || !supports(topology::Feature::client_limits)) return;
+  const MessageTally::Sender self{.node = parts_.member.number(),
+                                  .boot = parts_.member.boot(),
+                                  .is_final = is_tally_final_ && !message_backlogs_.contains(to)};
+  if (const auto tally = message_tally_->tally_for(to, self, clock_us())) notify(to, *tally);
+}
+
+// On a new link the tally goes first, so that it gives the age of the last message that was lost.
+void Replication::repeat_tally(NodeNumber to) {
+  message_tally_->repeat(to);
+  send_tally(to);
+}
+
+void Replication::send_tallies() {
+  for (const topology::Member& member : parts_.member.map().members) {
+    if (member.number != parts_.member.number()) send_tally(member.number);
+  }
+}
+
+// Before its first lease, a node may have a map with processes that ended while it was down.
+void Replication::watch_publishers() {
+  const topology::ClusterMap& map = parts_.member.map();
+  if (!is_leased_ || std::exchange(watched_map_, map.version) == map.version) return;
+  if (!supports(topology::Feature::client_limits)) return message_tally_->unwatch();
+  message_tally_->on_map(map, parts_.member.number());
 }
 
 }  // namespace quoris::member

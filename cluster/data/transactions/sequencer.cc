@@ -98,7 +98,8 @@ void Sequencer::on_epochs() {
   // Only every other epoch begins near its end, so that the simulator's renewals come to rest.
   last_number_ =
       QUORIS_LIMIT("age: ids are near their end", 0, raw(epoch_) % 2 * (kRenewalNumber - 20));
-  is_started_ = has_messages_ = false;
+  if (std::exchange(has_messages_, false)) context_.transactions().abandon_messages();
+  is_started_ = false;
   awaited_change_.reset();
 }
 

@@ -133,6 +133,8 @@ class TransactionRunner {
   // Returns true if end_run() has saved messages.
   [[nodiscard]] virtual bool has_messages() const = 0;
   virtual void publish() = 0;
+  // Called instead if the epoch ends first. The batch may have committed all the same.
+  virtual void abandon_messages() = 0;
 
   [[nodiscard]] virtual std::string failure_reply(std::string_view content,
                                                   TransactionFailure failure) const = 0;

@@ -29,6 +29,12 @@ uint32_t checks_until_isolated() {
 // Scan the sessions on every fifth check. This also slows subscribers that reconnect at once.
 constexpr uint32_t kChecksPerSweep = 5;
 
+bool disconnects_on_loss(const SettingValues& values) {
+  const DisconnectOnLoss choice = values.pubsub_disconnect_on_loss;
+  return choice == DisconnectOnLoss::automatic ? values.sentinel_port != 0
+                                               : choice == DisconnectOnLoss::yes;
+}
+
 }  // namespace
 
 void Isolation::check() {
@@ -39,6 +45,10 @@ void Isolation::check() {
   const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
   checks_without_lease_ =
       hears_majority ? 0 : std::min(checks_without_lease_ + 1, checks_until_isolated());
+  if (replication_.take_message_loss() && disconnects_on_loss(runtime_.values())) {
+    QUORIS_REACHED("server: subscribers may have missed messages");
+    disconnect_subscribers("a failed node or link may have lost its messages");
+  }
   if (++checks_ % kChecksPerSweep != 0) return;
   std::erase_if(waits_, [this](const auto& wait) {
     return connections_.clients().find(wait.first) == nullptr;
@@ -47,7 +57,7 @@ void Isolation::check() {
   if (!is_isolated()) return;
   QUORIS_REACHED("server: an isolated node sends clients away");
   fail_waits();
-  disconnect_subscribers();
+  disconnect_subscribers("this node is cut off from the majority");
 }
 
 bool Isolation::is_isolated() const {
@@ -68,14 +78,13 @@ void Isolation::fail_waits() {
   }
 }
 
-void Isolation::disconnect_subscribers() {
+void Isolation::disconnect_subscribers(std::string_view reason) {
   for (Session* const session : connections_.clients().all()) {
     if (!session->is_subscribed() || session->consistency.read == Level::any) continue;
     // A RESP3 subscriber may also be in a blocking command. It is closed after that has replied.
     if (session->closing() || session->is_blocked()) continue;
-    runtime_.log().write(LogLevel::verbose,
-                         "closing subscriber id={}: this node is cut off from the majority",
-                         raw(session->id()));
+    runtime_.log().write(LogLevel::verbose, "closing subscriber id={}: {}", raw(session->id()),
+                         reason);
     session->close_after_reply();
   }
 }

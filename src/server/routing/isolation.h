@@ -5,6 +5,9 @@
 // the node is isolated, blocked clients get an error and subscribers are disconnected. A new
 // subscription is accepted and disconnected by the next sweep: libraries resubscribe after a lost
 // connection, but not after an error. Subscribers that read at ANY stay connected.
+//
+// With `pubsub-disconnect-on-loss`, subscribers are also disconnected once when this node may have
+// missed messages, because libraries resynchronize only after a lost connection.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +55,7 @@ class Isolation {
 
  private:
   void fail_waits();
-  void disconnect_subscribers();
+  void disconnect_subscribers(std::string_view reason);
 
   Runtime& runtime_;
   Connections& connections_;

@@ -140,7 +140,11 @@ bool MessageGate::empty_group(Group& group) {
     }
     const PubSub::Message message = std::move(group.messages[group.released]);
     bytes_ -= gated_bytes(message);
-    if (group.state == State::committed) pubsub_.publish(message);
+    if (group.state == State::committed) {
+      pubsub_.publish(message);
+    } else if (group.state != State::lost) {
+      runtime_.replication()->note_abandoned_messages();
+    }
   }
   return true;
 }

@@ -119,7 +119,8 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::ordered_message:
       case Notification::Kind::message_clock:
       case Notification::Kind::messages_skipped:
-        break;  // Replication has turned them into messages
+      case Notification::Kind::message_tally:
+        break;  // Replication has handled them
       case Notification::Kind::traced:
         shared_.tracer().on_report(notification.text);
         break;

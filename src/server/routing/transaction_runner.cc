@@ -227,6 +227,10 @@ void TransactionRunner::publish() {
   }
 }
 
+void TransactionRunner::abandon_messages() {
+  if (!std::exchange(messages_, {}).empty()) shared_.replication().note_abandoned_messages();
+}
+
 // --- tracing ------------------------------------------------------------------------------------
 
 uint64_t TransactionRunner::begin_trace(NodeNumber from, std::string_view content) {

@@ -52,6 +52,7 @@ class TransactionRunner final : public member::TransactionRunner {
   [[nodiscard]] bool has_messages() const override { return !messages_.empty(); }
 
   void publish() override;
+  void abandon_messages() override;
   [[nodiscard]] std::string failure_reply(std::string_view content,
                                           member::TransactionFailure failure) const override;
 

@@ -7,6 +7,7 @@ namespace {
 using V = SettingValues;
 
 constexpr std::string_view kAtomicCommands[] = {"no", "writes", "yes"};
+constexpr std::string_view kDisconnectOnLossNames[] = {"auto", "yes", "no"};
 
 constexpr SettingRow kTransactionSettingRows[] = {
     {.name = "atomic-multi-key-commands",
@@ -65,6 +66,13 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "`yes`: PUBSUB and the reply of PUBLISH cover the subscribers of all nodes. `no`: only "
          "those of the connected node, as always in `cluster-client-mode slots`. Use `no` for "
          "a client that adds up the counts of all nodes without sending READONLY."},
+    {.name = "pubsub-disconnect-on-loss",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis,
+     .kind = choice<&V::pubsub_disconnect_on_loss>(kDisconnectOnLossNames),
+     .help = "Disconnects this node's subscribers when a failed node or link may have lost their "
+             "messages. Libraries then resubscribe, and reread what they wait for. Subscribers "
+             "that read at ANY stay connected. `auto`: only if `sentinel-port` is set."},
 };
 
 }  // namespace

@@ -52,6 +52,8 @@ enum class Supervised : uint8_t { upstart, systemd, automatic, no };
 
 enum class OnDataLoss : uint8_t { automatic, wait, proceed };
 
+enum class DisconnectOnLoss : uint8_t { automatic, yes, no };
+
 enum class AppendFsync : uint8_t { everysec, always, no };
 
 // acl-pubsub-default: what a user may do with channels before a rule says so.
@@ -268,6 +270,7 @@ struct SettingValues {
   ClusterClientMode cluster_client_mode = ClusterClientMode::any;
   bool close_on_uncertain = false;
   bool pubsub_counts_cluster = true;
+  DisconnectOnLoss pubsub_disconnect_on_loss = DisconnectOnLoss::automatic;
   Consistency consistency;
   uint32_t notify_keyspace_events = 0;  // EventMask of server/exec/notifications.h
 };

@@ -85,6 +85,7 @@ extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
 extern const ScenarioRow kStrictOrderScenario;
 extern const ScenarioRow kStuckClientsScenario;
+extern const ScenarioRow kSubscribersScenario;
 extern const ScenarioRow kSwapsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
@@ -184,6 +185,7 @@ constexpr std::array kScenarioRows = {
     &kStreamsScenario,               //
     &kStrictOrderScenario,           //
     &kStuckClientsScenario,          //
+    &kSubscribersScenario,           //
     &kSwapsScenario,                 //
     &kTransactionGroupsScenario,     //
     &kTransactionListsScenario,      //

@@ -46,7 +46,7 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.5.0", WireFamily::data_format, 11, 12},
     {"0.6.0", WireFamily::bus_message, 50, 50},
     {"0.6.0", WireFamily::item, 50, 50},
-    {"0.6.0", WireFamily::notification, 42, 42},
+    {"0.6.0", WireFamily::notification, 42, 43},
 });
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "server/admin/monitoring/readiness.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"
+#include "sim/scenarios/order/listener.h"
 #include "sim/scenarios/transactions/pipeline.h"
 #include "sim/search/swarm.h"
 
@@ -22,6 +24,7 @@ namespace quoris::sim {
 namespace {
 
 // Each request has a connection of its own, to a node that was ready at the last health check.
+// Subscribers stay connected until their own node stops, and miss nothing.
 class RollingRestartScenario final : public FaultFreeScenario {
  public:
   using FaultFreeScenario::FaultFreeScenario;
@@ -29,6 +32,14 @@ class RollingRestartScenario final : public FaultFreeScenario {
   static constexpr uint64_t kDrainMs = 1'500;
 
   [[nodiscard]] std::string_view name() const override { return "rolling-restart"; }
+
+  void audit() override {
+    for (Listener& listener : listeners_) {
+      listener.audit(published_, [this](const Listener::Published& missed) {
+        fail(fmt::format("a subscriber has missed a message ({})", describe(missed.reply)));
+      });
+    }
+  }
 
  private:
   static constexpr uint64_t kHealthCheckUs = 700'000;
@@ -42,6 +53,19 @@ class RollingRestartScenario final : public FaultFreeScenario {
     send_next(client);
     pause(client, kHealthCheckUs,
           [this, &client] { restart(client.rng().below(world().nodes())); });
+    for (size_t i = 0; i < world().nodes(); ++i) listen_at(i);
+  }
+
+  void listen_at(size_t node) {
+    ScriptedClient& client = add_client();
+    client.pin(node);
+    Listener& listener = listeners_.emplace_back(client, "restarts", [this](const Reply& begun) {
+      if (context().disturbances.of_node(begun.node, world().now_us(), world().now_us())) return;
+      fail(fmt::format("a planned stop disconnects a subscriber elsewhere ({})", describe(begun)));
+    });
+    repeat(client, kRequestPauseUs, [this, node, &listener] {
+      if (std::ranges::count(ready_, node) > 0) listener.poll();
+    });
   }
 
   void check_health() {
@@ -68,13 +92,20 @@ class RollingRestartScenario final : public FaultFreeScenario {
     client.reconnect();
     client.pin(ready_[client.rng().below(ready_.size())]);
     const std::string key = fmt::format("restart:{}", client.rng().below(32));
-    client.send({{"INCR", key}}, [this, &client](const Replies& replies) {
-      expect_ok(replies[0]);
+    const std::string text = std::to_string(published_.size());
+    const Words script = {
+        "EVAL", "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'restarts', ARGV[1])",
+        "1", key, text};
+    client.send({{"INCR", key}, script}, [this, &client, text](const Replies& replies) {
+      for (const Reply& reply : replies) expect_ok(reply);
+      if (replies[1].is_ok()) published_.push_back({.text = text, .reply = replies[1]});
       pause(client, kRequestPauseUs, [this, &client] { send_next(client); });
     });
   }
 
   std::vector<size_t> ready_;
+  std::deque<Listener> listeners_;
+  std::vector<Listener::Published> published_;
 };
 
 // SpreadChecker judges the resulting placement.
@@ -228,6 +259,7 @@ extern constexpr ScenarioRow kRollingRestartScenario = {
           configure_fault_free(rng, options, rng.between(3, 5), 24);
           options.settings.emplace_back("shutdown-drain-time",
                                         std::to_string(RollingRestartScenario::kDrainMs));
+          options.settings.emplace_back("pubsub-disconnect-on-loss", "yes");
         },
     .make = &make_scenario<RollingRestartScenario>};
 

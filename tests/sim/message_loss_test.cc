@@ -1,0 +1,73 @@
+// `pubsub-disconnect-on-loss`: subscribers are disconnected once after an unplanned loss.
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "tests/sim/runs.h"
+#include "tests/sim/wait_bench.h"
+
+namespace quoris::sim::message_loss_test {
+namespace {
+
+// `waiter` subscribes at the first node, and `elsewhere` publishes at the second.
+struct Bench : WaitBench {
+  explicit Bench(const std::string& choice = "yes") {
+    REQUIRE(ask(beside, "CONFIG SET pubsub-disconnect-on-loss " + choice) == "+OK\r\n");
+    ask(waiter, "SUBSCRIBE news");
+  }
+
+  // Cuts the second node off from the others, or ends that.
+  void cut(bool is_cut) {
+    const HostId second_node = world.machine(1).host();
+    for (const HostId other : {world.machine(0).host(), world.machine(2).host()}) {
+      const auto change = is_cut ? &SimNetwork::cut : &SimNetwork::mend;
+      (world.network().*change)(second_node, other);
+      (world.network().*change)(other, second_node);
+    }
+  }
+
+  // Resubscribes whenever the connection ends, and returns how often it did.
+  int disconnections_within(uint64_t seconds) {
+    int count = 0;
+    for (uint64_t i = 0; i < 20 * seconds; ++i) {
+      run(50 * kUsPerMs);
+      if (!waiter.closed) continue;
+      ++count;
+      waiter.ask(0, "SUBSCRIBE news");
+    }
+    return count;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("message loss: a crash disconnects a subscriber once, if the setting asks", "[sim]") {
+  const std::string choice = GENERATE("yes", "auto", "no");
+  Bench bench(choice);
+  bench.world.machine(1).kill();
+  CHECK(bench.disconnections_within(10) == (choice == "yes" ? 1 : 0));
+}
+
+TEST_CASE("message loss: a healed partition disconnects again only for a lost message", "[sim]") {
+  const bool publishes = GENERATE(false, true);
+  Bench bench;
+  bench.ask(bench.elsewhere, "CONSISTENCY ANY");
+  bench.cut(true);
+  bench.ask(bench.elsewhere, "PUBLISH news early");
+  CHECK(bench.disconnections_within(8) == 1);
+  if (publishes) bench.ask(bench.elsewhere, "PUBLISH news late");
+  bench.cut(false);
+  CHECK(bench.disconnections_within(8) == (publishes ? 1 : 0));
+}
+
+TEST_CASE("message loss: the search finds a subscriber that misses messages silently", "[sim]") {
+  const auto check = [](const char* faults, const PlantedBug& bug) {
+    check_fails_only_with({bug},
+                          options_of({"--search", "--scenario", "subscribers", "--nodes", "3",
+                                      "--clients", "0", "--faults", faults}),
+                          {.checker = "subscribers"});
+  };
+  check("kill", {"messages: a node dies with messages unnoticed"});
+  check("reset", {"messages: a link loses messages unnoticed"});
+}
+
+}  // namespace quoris::sim::message_loss_test
