@@ -120,7 +120,7 @@ class OfRedis(FollowingTest):
                 wait_until(lambda: info_of(demoted[-1])["master_failover_state"] == "no-failover",
                            "the roles have changed", PATIENCE_S)
                 wait_for_link(server)
-                wait_until(lambda: writes_through(ports[0]), "the first sentinel serves", PATIENCE_S)
+                wait_until(lambda: writes_through(ports[0]), "a write", PATIENCE_S)
                 print(0, file=application.stdin, flush=True)
                 self.assertEqual(application.stdout.readline(), "running\n")
 

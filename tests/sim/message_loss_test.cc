@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/fails_with.h"
 #include "tests/sim/runs.h"
 #include "tests/sim/wait_bench.h"
 
@@ -45,6 +46,16 @@ TEST_CASE("message loss: a crash disconnects a subscriber once, if the setting a
   Bench bench(choice);
   bench.world.machine(1).kill();
   CHECK(bench.disconnections_within(10) == (choice == "yes" ? 1 : 0));
+}
+
+TEST_CASE("message loss: a planned stop disconnects no subscriber of another node", "[sim]") {
+  fails_with("messages: a planned stop counts as a loss");
+  Bench bench;
+  bench.ask(bench.elsewhere, "PUBLISH news last");
+  bench.world.machine(1).stop_cleanly();
+  CHECK(bench.disconnections_within(10) == 0);
+  CHECK(bench.world.machine(1).lives() == 2);
+  CHECK(got(bench.waiter, "last"));
 }
 
 TEST_CASE("message loss: a healed partition disconnects again only for a lost message", "[sim]") {
