@@ -81,11 +81,13 @@ void Isolation::fail_waits() {
 void Isolation::disconnect_subscribers(std::string_view reason) {
   for (Session* const session : connections_.clients().all()) {
     if (!session->is_subscribed() || session->consistency.read == Level::any) continue;
-    // A RESP3 subscriber may also be in a blocking command. It is closed after that has replied.
-    if (session->closing() || session->is_blocked()) continue;
+    // A RESP3 subscriber may also be in a blocking command, which isolation answers first.
+    if (session->closing() || session->is_dismissed || (session->is_blocked() && is_isolated())) {
+      continue;
+    }
     runtime_.log().write(LogLevel::verbose, "closing subscriber id={}: {}", raw(session->id()),
                          reason);
-    session->close_after_reply();
+    connections_.clients().dismiss(*session);
   }
 }
 
