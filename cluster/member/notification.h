@@ -49,10 +49,10 @@ struct Notification {
     // Messages of the channel `subject` were dropped, or of any channel if `text` is not empty.
     // Needs Feature::client_limits.
     messages_lost = 42,
-    filter_lease = 41,  // see src/server/routing/message_filter.h
+    filter_lease = 41,  // see src/server/routing/messages/message_filter.h
     // `text` lists the followers that the sender serves.
     followers = 46,
-    // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.
+    // Permits to pop (src/server/routing/blocking/protocol.h). These need Feature::wait_turns.
     turn_report = 64,
     turn_offer = 65,
     // See src/server/routing/search/protocol.h. Needs Feature::query_jobs.

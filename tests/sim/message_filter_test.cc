@@ -1,5 +1,5 @@
 // Messages skip the nodes without subscribers, but never a confirmed subscription.
-#include "server/routing/message_filter.h"
+#include "server/routing/messages/message_filter.h"
 
 #include <fmt/format.h>
 

@@ -52,10 +52,10 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"write-ranks", "order: a push overtakes a write"},
       {"write-ranks", "order: a write overtakes an uncertain write of a lower rank"},
       {"waiter-order", "order: the newest waiter is served first"},
-      {"waiter-order", "turns: a healthy node is skipped"},
-      {"waiter-order", "turns: a new command overtakes other nodes' clients"},
-      {"waiter-order", "turns: the fastest retry wins"},
-      {"waiter-order", "turns: the sequencer ignores them"},
+      {"waiter-order", "permits: a healthy node is skipped"},
+      {"waiter-order", "permits: a new command overtakes other nodes' clients"},
+      {"waiter-order", "permits: the fastest retry wins"},
+      {"waiter-order", "permits: the sequencer ignores them"},
   }));
   INFO(bug);
   SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");

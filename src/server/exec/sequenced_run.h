@@ -16,7 +16,7 @@ namespace quoris::server {
 struct SequencedRun {
   member::Refusals refusals;           // of the partitions that the running request needs
   member::LinkStates link_states;      // as of the request that is running
-  std::vector<uint64_t> watch_tokens;  // sorted; see absent_watches.h, routing/turns/arbiter.h
+  std::vector<uint64_t> watch_tokens;  // sorted; see absent_watches.h, routing/blocking/arbiter.h
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts

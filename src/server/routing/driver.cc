@@ -364,7 +364,7 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
     send_split_read(run, session, std::move(*read));
   } else if (auto* const pop = std::get_if<step::SendPop>(&next)) {
-    if (pop->has_run == nullptr || !pop_in_place(run, session, *pop)) {
+    if (!pop->on_run || !pop_in_place(run, session, *pop)) {
       send_pop(run, session, std::move(pop->request));
     }
   } else if (std::holds_alternative<step::Block>(next)) {
@@ -461,7 +461,7 @@ bool Driver::pop_in_place(const RunPtr& run, Session& session, step::SendPop& po
   Response response;
   const std::optional<member::LocalRun> ran = requests().run_woken(command, response.reply);
   if (!ran) return false;
-  *pop.has_run = true;
+  pop.on_run();
   // A client that stays blocked learns nothing, so that answer needs no confirmation.
   if (BlockingAnswer answer; FieldReader(response.reply).get(answer) && answer.waits) {
     resume(run, {&response, 1});

@@ -20,13 +20,13 @@
 #include "server/exec/search/search_commands.h"
 #include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
+#include "server/routing/blocking/request_permit.h"
 #include "server/routing/inline_scripts.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
-#include "server/routing/turns/request_turn.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
@@ -60,11 +60,11 @@ class NotingBlocker final : public command::Blocker {
     waits_.note_interest(node_, db_, request.keys);
   }
 
-  // Returns the BlockingAnswer, followed by the WaitAgain and the TurnAnswer if there are any.
-  [[nodiscard]] std::string encoded(const std::optional<TurnAnswer>& turn) const {
+  // Returns the BlockingAnswer, followed by the WaitAgain and the PermitAnswer if there are any.
+  [[nodiscard]] std::string encoded(const std::optional<PermitAnswer>& permit) const {
     std::string bytes = encode_fields(answer_);
-    if (again_.is_set() || turn) append_fields(bytes, again_);
-    if (turn) append_fields(bytes, *turn);
+    if (again_.is_set() || permit) append_fields(bytes, again_);
+    if (permit) append_fields(bytes, *permit);
     return bytes;
   }
 
@@ -586,9 +586,9 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   const std::string_view key = awaited != 0 ? request.word() : std::string_view();
-  RequestTurn turn(shared_.router().waits().arbiter(), runtime_.commands(), request, requester,
-                   awaited != 0);
-  bool may_run = turn.begin(caller.db);
+  RequestPermit permit(shared_.router().waits().arbiter(), runtime_.commands(), request, requester,
+                       awaited != 0);
+  bool may_run = permit.begin(caller.db);
   if (awaited != 0) {
     // The client stays blocked unless the key holds the awaited type. Stream reads always rerun.
     arguments_.clear();
@@ -602,7 +602,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
     run_command(request, caller, writer);
   }
   bytes.copy_to(answer.reply);
-  reply = blocker.encoded(turn.end(answer));
+  reply = blocker.encoded(permit.end(answer));
 }
 
 void Executor::read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched) {

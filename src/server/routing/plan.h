@@ -94,8 +94,8 @@ struct SendSplitRead {
 // the client hangs up before it is answered, because nobody would receive the element.
 struct SendPop {
   Request request;
-  // If set, the request runs at once on this node if it can, and the flag says whether it has.
-  bool* has_run = nullptr;
+  // If set, the request runs at once on this node if it can, and this is called when it has.
+  std::function<void()> on_run = {};
 };
 
 // The plan has blocked its client (Clients::block()), so the reply no longer goes to the command's

@@ -33,7 +33,7 @@ enum class RemoteRequestKind : uint8_t {
   // A blocking command. The content is the requesting node's number with the deadline; then 0 for a
   // first attempt, or the awaited type plus 1 and the key for a retry; then the command's words. A
   // retry without words is a poll: it runs nothing, and its answer has `waits` set if the key is
-  // empty. A TurnRequest may follow (turns/protocol.h).
+  // empty. A PermitRequest may follow (blocking/protocol.h).
   blocking = 4,
   // The content is one word with encoded keys to merge (cluster/member/standalone_keys.h). The
   // reply is empty unless they are malformed.

@@ -13,12 +13,12 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/search/search_commands.h"
-#include "server/routing/blocking_plan.h"
+#include "server/routing/blocking/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
 #include "server/routing/counted_plan.h"
 #include "server/routing/interleaved_reads.h"
-#include "server/routing/message_plan.h"
+#include "server/routing/messages/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/search/drop_plan.h"
@@ -130,6 +130,7 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
                SharedData& shared, member::Replication& replication)
     : runtime_(runtime),
       storage_(storage),
+      connections_(connections),
       exec_(exec),
       replication_(replication),
       shared_(shared),
@@ -344,8 +345,9 @@ Route Router::route_data(Session& session, const command::Command& command, Argu
 
 void Router::block(Session& session, PartitionIndex partition, const command::Command& command,
                    Arguments arguments) {
+  const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
   driver_.run(session,
-              std::make_unique<BlockingPlan>(waits_, session, partition, command, arguments), {},
+              std::make_unique<BlockingPlan>(parts, session, partition, command, arguments), {},
               rank_of(session, command));
 }
 

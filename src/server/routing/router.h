@@ -16,11 +16,11 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/exec/command_router.h"
+#include "server/routing/blocking/remote_waits.h"
 #include "server/routing/bundles/bundles.h"
 #include "server/routing/driver.h"
 #include "server/routing/hinted_handoff.h"
 #include "server/routing/in_place/runner.h"
-#include "server/routing/remote_waits.h"
 #include "server/routing/replica_reader.h"
 #include "server/routing/route.h"
 #include "server/routing/scatter_plans.h"
@@ -164,6 +164,7 @@ class Router final : public CommandRouter {
 
   Runtime& runtime_;
   Storage& storage_;
+  Connections& connections_;
   Exec& exec_;
   member::Replication& replication_;
   SharedData& shared_;

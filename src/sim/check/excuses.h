@@ -88,7 +88,7 @@ namespace quoris::sim {
   X(session_failure, "sessions: the client's node or primary has failed a request") \
   X(session_forming, "sessions: the cluster was forming") \
   X(session_cut_off, "sessions: a node was cut off") \
-  X(session_turn_lost, "sessions: a new primary, or a delayed node has missed its turn") \
+  X(session_permit_lost, "sessions: a new primary, or a delayed node has missed its permit") \
   X(spread_uneven, "spread: racks or weights are uneven") \
   X(stamps_lost_hint, "stamps: a hint was lost with its node's disk") \
   X(stamps_conflict_overflow, "stamps: the conflict log has overflowed") \

@@ -10,7 +10,7 @@
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/transport/pipe.h"
 #include "search/engine.h"
-#include "server/routing/turns/fault_points.h"
+#include "server/routing/blocking/fault_points.h"
 #include "sim/world.h"
 
 namespace quoris::sim {

@@ -78,13 +78,13 @@ std::optional<int64_t> time_to_wait(NodeContext& context, std::string_view word)
 void wait_on_single_node(NodeContext& context, const ReplicaWait& request) {
   Modules& node = context.node();
 
-  struct Waiter {
+  struct WaitingClient {
     SessionId session;
     AckCount known;
   };
 
   // Lives as long as the client waits for this command.
-  const auto waiter = std::make_shared<Waiter>(Waiter{context.session().id(), {}});
+  const auto waiter = std::make_shared<WaitingClient>(WaitingClient{context.session().id(), {}});
   node.connections.clients().block(
       context.session(), request.timeout_ms,
       [&node, request, waiter](resp::ReplyWriter& reply, UnblockReason reason) {
@@ -98,7 +98,7 @@ void wait_on_single_node(NodeContext& context, const ReplicaWait& request) {
       });
   if (!request.needs_fsync) return;
   node.storage.durability().sync([&node, request, weak = std::weak_ptr(waiter)](bool is_durable) {
-    const std::shared_ptr<Waiter> waits = weak.lock();
+    const std::shared_ptr<WaitingClient> waits = weak.lock();
     Session* const session =
         waits == nullptr ? nullptr : node.connections.clients().find(waits->session);
     if (session == nullptr || !session->is_blocked()) return;

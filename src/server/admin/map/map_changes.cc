@@ -18,7 +18,7 @@ namespace errors = command::errors;
 
 // The state of a map change. It lives only while the client waits, so a proposal may outlive it if
 // the client disconnects or is unblocked, or the node shuts down.
-struct Waiter {
+struct AwaitedChange {
   Modules& node;
   SessionId session{0};
   std::vector<ChangeStep> steps;
@@ -33,12 +33,12 @@ struct Waiter {
 
 constexpr int kTries = 5;
 
-LinkHooks* link_of_waiter(const Waiter& waiter) {
+LinkHooks* link_of_waiter(const AwaitedChange& waiter) {
   const Session* const session = waiter.node.connections.clients().find(waiter.session);
   return session == nullptr ? nullptr : session->link;
 }
 
-void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
+void end(const std::shared_ptr<AwaitedChange>& waiter, std::string error) {
   if (waiter->done) return waiter->done(std::move(error));
   Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
@@ -50,9 +50,9 @@ void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   waiter->node.connections.clients().unblock(*session, UnblockReason::ready);
 }
 
-void go_on(const std::shared_ptr<Waiter>& waiter);
+void go_on(const std::shared_ptr<AwaitedChange>& waiter);
 
-void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResult& result) {
+void on_result(const std::shared_ptr<AwaitedChange>& waiter, const member::ProposalResult& result) {
   using Verdict = member::ProposalResult::Kind;
   switch (result.kind) {
     case Verdict::applied:
@@ -71,7 +71,7 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
   }
 }
 
-void go_on(const std::shared_ptr<Waiter>& waiter) {
+void go_on(const std::shared_ptr<AwaitedChange>& waiter) {
   member::Member& cluster = *waiter->node.runtime.cluster();
   if (waiter->is_replayed) {
     // Stop if the REPLICAOF link has ended, which closes its session.
@@ -84,13 +84,13 @@ void go_on(const std::shared_ptr<Waiter>& waiter) {
     if (const LinkHooks* const link = link_of_waiter(*waiter)) link->fence(cluster.map(), *change);
     return cluster.propose(*change,
                            [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
-                             const std::shared_ptr<Waiter> waits = weak.lock();
+                             const std::shared_ptr<AwaitedChange> waits = weak.lock();
                              if (waits != nullptr) on_result(waits, result);
                            });
   }
   if (!waiter->then) return end(waiter, {});
   waiter->then([weak = std::weak_ptr(waiter)](std::string error) {
-    if (const std::shared_ptr<Waiter> waits = weak.lock()) end(waits, std::move(error));
+    if (const std::shared_ptr<AwaitedChange> waits = weak.lock()) end(waits, std::move(error));
   });
 }
 
@@ -121,13 +121,13 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply,
                 std::function<void(const ChangeDone&)> then) {
   Modules& node = context.node();
-  const auto waiter =
-      std::make_shared<Waiter>(Waiter{.node = node,
-                                      .session = context.session().id(),
-                                      .steps = std::move(steps),
-                                      .then = std::move(then),
-                                      .tries_left = kTries,
-                                      .is_replayed = context.session().policy.is_replayed});
+  const auto waiter = std::make_shared<AwaitedChange>(
+      AwaitedChange{.node = node,
+                    .session = context.session().id(),
+                    .steps = std::move(steps),
+                    .then = std::move(then),
+                    .tries_left = kTries,
+                    .is_replayed = context.session().policy.is_replayed});
   node.connections.clients().block(
       context.session(), 0,
       [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {
@@ -149,11 +149,11 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
 std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
                                        std::function<void(const ChangeDone&)> then,
                                        ChangeDone done) {
-  auto waiter = std::make_shared<Waiter>(Waiter{.node = node,
-                                                .steps = std::move(steps),
-                                                .then = std::move(then),
-                                                .tries_left = kTries,
-                                                .done = std::move(done)});
+  auto waiter = std::make_shared<AwaitedChange>(AwaitedChange{.node = node,
+                                                              .steps = std::move(steps),
+                                                              .then = std::move(then),
+                                                              .tries_left = kTries,
+                                                              .done = std::move(done)});
   go_on(waiter);
   return waiter;
 }

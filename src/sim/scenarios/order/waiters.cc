@@ -55,7 +55,7 @@ class WaiterOrder final : public TransactionScenario {
   static constexpr uint64_t kSkipUs = 200'000;  // no node is skipped sooner after an offer
   static constexpr const char* kTimeoutS = "3";
 
-  using TurnQueue = server::TurnQueue;
+  using PermitQueue = server::PermitQueue;
 
   struct Arbiter {
     size_t machine = 0;
@@ -74,7 +74,7 @@ class WaiterOrder final : public TransactionScenario {
   };
 
   struct Round {
-    TurnQueue queue;
+    PermitQueue queue;
     size_t node = 0;
     std::optional<Arbiter> arbiter = {};           // if empty, all waiters use `node`
     server::Arrival arrival = server::kNoArrival;  // not before that of the latest waiter
@@ -97,7 +97,7 @@ class WaiterOrder final : public TransactionScenario {
     return true;
   }
 
-  [[nodiscard]] bool may_have_lost_turn(const Round& round, const Waiter& waiter) {
+  [[nodiscard]] bool may_have_lost_permit(const Round& round, const Waiter& waiter) {
     if (!round.arbiter) return false;
     if (round.arbiter != arbiter_for(round.queue.key)) return true;
     const bool may_be_slow =
@@ -137,8 +137,8 @@ class WaiterOrder final : public TransactionScenario {
     if (--round.open_steps > 0) return;
     for (auto& [index, waiter] : round.waiters) {
       waiter.excuse = sessions_.excuse_at(waiter.node, round.period.from_us);
-      if (!waiter.excuse && may_have_lost_turn(round, waiter))
-        waiter.excuse = Excuse::session_turn_lost;
+      if (!waiter.excuse && may_have_lost_permit(round, waiter))
+        waiter.excuse = Excuse::session_permit_lost;
       if (round.is_void || waiter.excuse) continue;
       QUORIS_REACHED("sim: the order of waiters is judged");
       if (round.arbiter) QUORIS_REACHED("sim: the order of waiters is judged across nodes");
@@ -146,7 +146,7 @@ class WaiterOrder final : public TransactionScenario {
     begin_later();
   }
 
-  [[nodiscard]] static Words draw_pop(SimRng& rng, const TurnQueue& queue) {
+  [[nodiscard]] static Words draw_pop(SimRng& rng, const PermitQueue& queue) {
     const std::string& key = queue.key;
     if (queue.type == store::Type::stream) {
       return {"XREADGROUP", "GROUP", queue.group, "c", "COUNT", "1",
@@ -180,7 +180,7 @@ class WaiterOrder final : public TransactionScenario {
     return primary;
   }
 
-  [[nodiscard]] static server::TurnArbiter& arbiter_of(Machine& machine) {
+  [[nodiscard]] static server::PermitArbiter& arbiter_of(Machine& machine) {
     return machine.node()->shared_data()->router().waits().arbiter();
   }
 
@@ -255,7 +255,7 @@ class WaiterOrder final : public TransactionScenario {
 
   // Pushes the elements 0, 1, 2 and so on, in one command or in several.
   void push(Round& round) {
-    const TurnQueue& queue = round.queue;
+    const PermitQueue& queue = round.queue;
     if (round.arbiter) round.served.emplace_back();
     std::vector<Words> commands;
     for (size_t number = 0; number < round.served.size(); ++number) {

@@ -1,9 +1,9 @@
-// TurnArbiter: at a primary, decides which node's blocked client takes a key's next element.
+// PermitArbiter: at a primary, decides which node's blocked client takes a key's next element.
 //
 // For each queue it knows when each node's first client arrived. That time may be too early: the
-// node corrects it when it is offered the turn. The arbiter only holds commands back, and never
+// node corrects it when it is offered the permit. The arbiter only holds commands back, and never
 // pops, so a wrong or lost entry costs time or order, but no element. A contended queue also
-// gets a TurnWindow, which adds turns for the clients behind the first.
+// gets a PermitWindow, which adds permits for the clients behind the first.
 //
 // Limits: entries lapse like wait registrations, and share their memory. A node whose entry does
 // not fit can be overtaken.
@@ -17,11 +17,11 @@
 #include <string_view>
 #include <vector>
 
-#include "server/routing/key_buckets.h"
-#include "server/routing/turns/demand.h"
-#include "server/routing/turns/protocol.h"
-#include "server/routing/turns/window.h"
-#include "server/routing/wait_registrations.h"
+#include "server/routing/blocking/demand.h"
+#include "server/routing/blocking/key_buckets.h"
+#include "server/routing/blocking/protocol.h"
+#include "server/routing/blocking/wait_registrations.h"
+#include "server/routing/blocking/window.h"
 
 namespace quoris::server {
 
@@ -29,10 +29,10 @@ class Exec;
 class Runtime;
 class SharedData;
 
-class TurnArbiter {
+class PermitArbiter {
  public:
-  TurnArbiter(Runtime& runtime, Exec& exec, SharedData& shared,
-              const WaitRegistrations& registrations)
+  PermitArbiter(Runtime& runtime, Exec& exec, SharedData& shared,
+                const WaitRegistrations& registrations)
       : runtime_(runtime), exec_(exec), shared_(shared), registrations_(registrations) {}
 
   // --- the clock of arrivals --------------------------------------------------------------------
@@ -45,15 +45,16 @@ class TurnArbiter {
   // --- commands ---------------------------------------------------------------------------------
   // Returns the queue whose earlier clients the command would overtake, if there is one. Works at
   // the sequencer too.
-  [[nodiscard]] std::optional<TurnQueue> obstacle(DbIndex keyspace, const PopDemand& demand,
-                                                  NodeNumber node, const TurnRequest& turn) const;
+  [[nodiscard]] std::optional<PermitQueue> obstacle(DbIndex keyspace, const PopDemand& demand,
+                                                    NodeNumber node,
+                                                    const PermitRequest& permit) const;
   // Adds a client whose first attempt has to wait.
-  void join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, TurnWaiter waiter);
+  void join(const PermitQueue& queue, NodeNumber node, uint64_t ticket, ReportedWaiter waiter);
   // Notes that a client's pop has run. Call update() next.
-  void note_served(const TurnQueue& queue, NodeNumber node, Arrival arrival);
+  void note_served(const PermitQueue& queue, NodeNumber node, Arrival arrival);
 
   enum class Source : uint8_t { request, notification };
-  void update(const TurnReport& report, Source source);
+  void update(const PermitReport& report, Source source);
 
   // Adds what the sequencer needs for obstacle() to the tokens of a lock grant.
   void add_tokens(DbIndex database, std::string_view key, std::vector<uint64_t>& tokens) const;
@@ -71,7 +72,7 @@ class TurnArbiter {
   // Called once a second. Drops the entries that were not renewed in `ttl_seconds` calls.
   void age(uint64_t ttl_seconds);
 
-  [[nodiscard]] bool has_entry(const TurnQueue& queue, NodeNumber node) const;
+  [[nodiscard]] bool has_entry(const PermitQueue& queue, NodeNumber node) const;
 
   [[nodiscard]] size_t size() const { return queues_.size() + windows_.size(); }
 
@@ -88,7 +89,7 @@ class TurnArbiter {
     uint64_t backlog = 0;          // from its report
     uint64_t renewed = 0;          // the value of `seconds_`
     Arrival granted = kNoArrival;  // the `last` of the latest offer, unless `first` has changed
-    uint8_t checks = 0;            // how often check_offers() has found its turn unused
+    uint8_t checks = 0;            // how often check_offers() has found its permit unused
     bool is_offered = false;
 
     [[nodiscard]] bool is_skipped() const;
@@ -96,28 +97,28 @@ class TurnArbiter {
 
   using Entries = std::vector<Entry>;
 
-  // Returns the index of the entry that has the turn.
+  // Returns the index of the entry that has the permit.
   [[nodiscard]] static std::optional<size_t> front_of(const Entries& entries);
-  [[nodiscard]] Entry* find_or_add(const TurnQueue& queue, NodeNumber node, Arrival first);
-  [[nodiscard]] bool is_behind(const TurnQueue& queue, NodeNumber node,
-                               const TurnRequest& turn) const;
-  [[nodiscard]] bool has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_t count) const;
-  [[nodiscard]] std::vector<TurnWindow::Client> heads_of(const TurnQueue& queue) const;
-  [[nodiscard]] bool fits_window(DbIndex keyspace, const TurnQueue& queue,
-                                 const TurnWindow::Client& client) const;
-  [[nodiscard]] std::vector<TurnWindow::Client> granted_in(const TurnQueue& queue) const;
-  void note_turn(const TurnQueue& queue, Arrival arrival);
-  void offer(const TurnQueue& queue, Entries& entries);
+  [[nodiscard]] Entry* find_or_add(const PermitQueue& queue, NodeNumber node, Arrival first);
+  [[nodiscard]] bool is_behind(const PermitQueue& queue, NodeNumber node,
+                               const PermitRequest& permit) const;
+  [[nodiscard]] bool has_elements(DbIndex keyspace, const PermitQueue& queue, uint64_t count) const;
+  [[nodiscard]] std::vector<PermitWindow::Client> heads_of(const PermitQueue& queue) const;
+  [[nodiscard]] bool fits_window(DbIndex keyspace, const PermitQueue& queue,
+                                 const PermitWindow::Client& client) const;
+  [[nodiscard]] std::vector<PermitWindow::Client> granted_in(const PermitQueue& queue) const;
+  void note_permit(const PermitQueue& queue, Arrival arrival);
+  void offer(const PermitQueue& queue, Entries& entries);
   void check_offers();
 
   Runtime& runtime_;
   Exec& exec_;
   SharedData& shared_;
   const WaitRegistrations& registrations_;
-  KeyBuckets<TurnQueue, Entries> queues_;
-  KeyBuckets<TurnQueue, TurnWindow> windows_;
-  std::set<TurnQueue> changed_;  // since send_offers()
-  std::set<TurnQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
+  KeyBuckets<PermitQueue, Entries> queues_;
+  KeyBuckets<PermitQueue, PermitWindow> windows_;
+  std::set<PermitQueue> changed_;  // since send_offers()
+  std::set<PermitQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
   Arrival newest_ = kEarliestArrival;
   size_t bytes_ = 0;
   uint64_t seconds_ = 0;

@@ -1,4 +1,4 @@
-#include "server/routing/turns/reporter.h"
+#include "server/routing/blocking/reporter.h"
 
 #include <algorithm>
 #include <vector>
@@ -21,24 +21,24 @@ constexpr size_t kDeferredPerQueueMax = 16;
 
 }  // namespace
 
-bool TurnReporter::is_supported() const {
-  return waits_.shared_.replication().supports(topology::Feature::wait_turns);
+bool PermitReporter::is_supported() const {
+  return shared_.replication().supports(topology::Feature::wait_turns);
 }
 
-std::vector<TurnReporter::Waiter> TurnReporter::waiters_of(const TurnQueue& queue,
-                                                           uint64_t after) const {
-  constexpr size_t kMax = TurnReport::kWaitersMax;
-  std::vector<Waiter> waiters;
+std::vector<PermitReporter::Candidate> PermitReporter::waiters_of(const PermitQueue& queue,
+                                                                  uint64_t after) const {
+  constexpr size_t kMax = PermitReport::kWaitersMax;
+  std::vector<Candidate> waiters;
   waiters.reserve(kMax);
   const WaitKeyView key{queue.database, queue.key, queue.type};
   while (waiters.size() < kMax) {
     const auto next = waits_.next_waiter(key, queue.group, after);
     if (!next) break;
     after = next->ticket;
-    const RemoteWaits::Wait& wait = waits_.waits_.at(next->session);
-    if (wait.queue.group == queue.group && !wait.is_served && !wait.is_stalled &&
-        !waits_.connections_.clients().find(next->session)->is_leaving()) {
-      waiters.push_back({{wait.ticket, wait.arrival, wait.count}, next->session});
+    const Waiter& waiter = waits_.at(next->session);
+    if (waiter.queue.group == queue.group && !waiter.is_served() && !waiter.is_stalled &&
+        !connections_.clients().find(next->session)->is_leaving()) {
+      waiters.push_back({{waiter.ticket, waiter.arrival, waiter.count}, next->session});
     }
   }
   const auto found = deferred_.find(queue);
@@ -47,37 +47,38 @@ std::vector<TurnReporter::Waiter> TurnReporter::waiters_of(const TurnQueue& queu
     if (waiters.size() == 2 * kMax) break;
     waiters.push_back({{ticket, deferred.arrival, deferred.count}});
   }
-  std::ranges::sort(waiters, {}, &Waiter::ticket);
+  std::ranges::sort(waiters, {}, &Candidate::ticket);
   waiters.resize(std::min(waiters.size(), kMax));
   return waiters;
 }
 
-TurnReport TurnReporter::report_of(const TurnQueue& queue,
-                                   const std::vector<Waiter>& waiters) const {
-  std::vector<TurnWaiter> listed;
+PermitReport PermitReporter::report_of(const PermitQueue& queue,
+                                       const std::vector<Candidate>& waiters) const {
+  std::vector<ReportedWaiter> listed;
   listed.reserve(waiters.size());
-  for (const Waiter& one : waiters) listed.push_back({one.arrival, one.count});
-  const PartitionIndex partition{raw(waits_.runtime_.database_of(queue.key))};
+  for (const Candidate& one : waiters) listed.push_back({one.arrival, one.count});
+  const PartitionIndex partition{raw(runtime_.database_of(queue.key))};
   const auto open = open_.lower_bound({partition, 0});
   const bool has_open = open != open_.end() && open->first == partition;
   const auto deferred = deferred_.find(queue);
   return {.queue = queue,
-          .node = waits_.runtime_.cluster()->number(),
+          .node = runtime_.cluster()->number(),
           .first = waiters.empty() ? kNoArrival : waiters.front().arrival,
-          .open_ticket = has_open ? open->second : waits_.last_ticket_ + 1,
+          .open_ticket = has_open ? open->second : waits_.last_ticket() + 1,
           .backlog = deferred == deferred_.end() ? 0 : deferred->second.begin()->second.backlog,
           .waiters = std::move(listed)};
 }
 
 // --- requests -----------------------------------------------------------------------------------
 
-TurnRequest TurnReporter::begin_attempt(PartitionIndex partition, uint64_t ticket) {
+PermitRequest PermitReporter::begin_attempt(PartitionIndex partition, uint64_t ticket) {
   open_.emplace(partition, ticket);
-  return {.ticket = ticket, .newest = waits_.arbiter_.newest()};
+  return {.ticket = ticket, .newest = waits_.arbiter().newest()};
 }
 
-TurnRequest TurnReporter::request_of(const TurnQueue& queue, Client client, uint64_t after) const {
-  const std::vector<Waiter> waiters = waiters_of(queue, after);
+PermitRequest PermitReporter::request_of(const PermitQueue& queue, Client client,
+                                         uint64_t after) const {
+  const std::vector<Candidate> waiters = waiters_of(queue, after);
   const size_t next = !waiters.empty() && waiters.front().ticket == client.ticket ? 1 : 0;
   return {.ticket = client.ticket,
           .arrival = client.arrival,
@@ -85,38 +86,39 @@ TurnRequest TurnReporter::request_of(const TurnQueue& queue, Client client, uint
           .next = next < waiters.size() ? waiters[next].arrival : kNoArrival};
 }
 
-TurnRequest TurnReporter::for_deferred(const TurnQueue& queue, Client client) const {
+PermitRequest PermitReporter::for_deferred(const PermitQueue& queue, Client client) const {
   return request_of(queue, client, 0);
 }
 
-TurnRequest TurnReporter::for_retry(const TurnQueue& queue, Client client, bool is_stalled) const {
+PermitRequest PermitReporter::for_retry(const PermitQueue& queue, Client client,
+                                        bool is_stalled) const {
   // In these cases the earlier clients are served or stalled, and there may be thousands.
-  return request_of(queue, client, is_stalled || waits_.is_serving_ ? client.ticket - 1 : 0);
+  return request_of(queue, client, is_stalled || waits_.is_serving() ? client.ticket - 1 : 0);
 }
 
-TurnRequest TurnReporter::for_poll(const TurnQueue& queue) const {
-  TurnRequest request = request_of(queue, {.ticket = 0}, 0);
+PermitRequest PermitReporter::for_poll(const PermitQueue& queue) const {
+  PermitRequest request = request_of(queue, {.ticket = 0}, 0);
   request.arrival = std::max(request.next, kEarliestArrival);
   return request;
 }
 
 // --- deferred commands --------------------------------------------------------------------------
 
-std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client,
-                                           uint64_t backlog) {
+std::function<void()>* PermitReporter::defer(const PermitQueue& queue, Client client,
+                                             uint64_t backlog) {
   std::map<uint64_t, Deferred>& commands = deferred_[queue];
   // During a pause, the command could not be sent instead.
   if (commands.size() >= kDeferredPerQueueMax &&
-      !waits_.runtime_.gate().holds(GateAction::retry_blocked)) {
+      !runtime_.gate().holds(GateAction::retry_blocked)) {
     return nullptr;
   }
   if (!std::exchange(is_resume_scheduled_, true)) {
-    static_cast<void>(waits_.runtime_.env().timers.schedule(kDeferralMaxUs, [this] {
+    static_cast<void>(runtime_.env().timers.schedule(kDeferralMaxUs, [this] {
       is_resume_scheduled_ = false;
-      std::vector<TurnQueue> queues;
+      std::vector<PermitQueue> queues;
       queues.reserve(deferred_.size());
       for (const auto& one : deferred_) queues.push_back(one.first);
-      for (const TurnQueue& one : queues) resume(one);
+      for (const PermitQueue& one : queues) resume(one);
     }));
   }
   Deferred& deferred = commands[client.ticket];
@@ -124,14 +126,14 @@ std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client
   return &deferred.resume;
 }
 
-void TurnReporter::end_deferral(const TurnQueue& queue, uint64_t ticket) {
+void PermitReporter::end_deferral(const PermitQueue& queue, uint64_t ticket) {
   const auto found = deferred_.find(queue);
   found->second.erase(ticket);
   if (found->second.empty()) deferred_.erase(found);
   report_later(queue);
 }
 
-void TurnReporter::resume(const TurnQueue& queue, uint64_t last_ticket) {
+void PermitReporter::resume(const PermitQueue& queue, uint64_t last_ticket) {
   const auto found = deferred_.find(queue);
   if (found == deferred_.end()) return;
   std::vector<std::function<void()>> callbacks;
@@ -144,51 +146,50 @@ void TurnReporter::resume(const TurnQueue& queue, uint64_t last_ticket) {
 
 // --- notifications ------------------------------------------------------------------------------
 
-void TurnReporter::send_reports() {
+void PermitReporter::send_reports() {
   if (unreported_.empty()) return;
-  const auto& partitions = waits_.runtime_.cluster()->map().partitions;
-  for (const TurnQueue& queue : std::exchange(unreported_, {})) {
-    const size_t partition = raw(waits_.runtime_.database_of(queue.key));
+  const auto& partitions = runtime_.cluster()->map().partitions;
+  for (const PermitQueue& queue : std::exchange(unreported_, {})) {
+    const size_t partition = raw(runtime_.database_of(queue.key));
     if (!is_supported() || partition >= partitions.size()) continue;
-    const TurnReport report = report_of(queue, waiters_of(queue));
+    const PermitReport report = report_of(queue, waiters_of(queue));
     // The primary forgets this node, so the next client that waits across partitions must poll.
-    if (report.first == kNoArrival) waits_.watched_.erase({queue.database, queue.key, queue.type});
+    if (report.first == kNoArrival) waits_.unwatch({queue.database, queue.key, queue.type});
     const NodeNumber primary = partitions[partition].primary.node;
     if (primary == NodeNumber{0}) continue;
-    waits_.shared_.replication().notify(primary, {.kind = member::Notification::Kind::turn_report,
-                                                  .subject = {},
-                                                  .text = encode_fields(report)});
+    shared_.replication().notify(primary, {.kind = member::Notification::Kind::turn_report,
+                                           .subject = {},
+                                           .text = encode_fields(report)});
   }
 }
 
-void TurnReporter::take_turns(const TurnOffer& offer, const std::vector<Waiter>& waiters) {
-  const TurnQueue& queue = offer.queue;
-  for (const Waiter& waiter : waiters) {
-    if (waiter.arrival > std::max(offer.first, offer.last)) return;
-    if (!waiter.blocked) {
-      resume(queue, waiter.ticket);
-    } else if (waits_.waits_.all().contains(*waiter.blocked)) {
-      RemoteWaits::Wait& wait = waits_.waits_.at(*waiter.blocked);
-      wait.is_in_window = true;
-      const RemoteWaits::QueueId blocked = wait.queue;
-      waits_.wake_queue(queue.key, blocked, waiter.ticket - 1);
+void PermitReporter::take_permits(const PermitOffer& offer, const std::vector<Candidate>& waiters) {
+  const PermitQueue& queue = offer.queue;
+  for (const Candidate& candidate : waiters) {
+    if (candidate.arrival > std::max(offer.first, offer.last)) return;
+    if (!candidate.blocked) {
+      resume(queue, candidate.ticket);
+    } else if (Waiter* const waiter = waits_.find(*candidate.blocked)) {
+      waiter->is_in_window = true;
+      const Waiter::QueueId blocked = waiter->queue;
+      waits_.wake_queue(queue.key, blocked, candidate.ticket - 1);
     }
   }
 }
 
-void TurnReporter::on_offer(const TurnOffer& offer) {
-  const TurnQueue& queue = offer.queue;
+void PermitReporter::on_offer(const PermitOffer& offer) {
+  const PermitQueue& queue = offer.queue;
   if (offer.first == kNoArrival) return resume(queue);
-  const std::vector<Waiter> waiters = waiters_of(queue);
-  const Waiter first = waiters.empty() ? Waiter() : waiters.front();
+  const std::vector<Candidate> waiters = waiters_of(queue);
+  const Candidate first = waiters.empty() ? Candidate() : waiters.front();
   // The offer may be for a client whose first attempt is still unanswered.
-  if (first.arrival == kNoArrival) waits_.woken_ticket(queue.key) = waits_.last_ticket_;
+  if (first.arrival == kNoArrival) waits_.note_woken(queue.key);
   if (first.arrival == kNoArrival || first.arrival > offer.first) return report_later(queue);
-  if (offer.last != kNoArrival) return take_turns(offer, waiters);
+  if (offer.last != kNoArrival) return take_permits(offer, waiters);
   if (!first.blocked) return resume(queue, first.ticket);
-  RemoteWaits::Wait& wait = waits_.waits_.at(*first.blocked);
-  if (first.arrival < offer.first) wait.has_next_turn = true;
-  const RemoteWaits::QueueId blocked = wait.queue;
+  Waiter& waiter = waits_.at(*first.blocked);
+  if (first.arrival < offer.first) waiter.has_next_permit = true;
+  const Waiter::QueueId blocked = waiter.queue;
   waits_.wake_queue(queue.key, blocked, first.ticket - 1);
 }
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "command/table.h"
-#include "server/routing/turns/protocol.h"
+#include "server/routing/blocking/protocol.h"
 
 namespace quoris::server {
 
@@ -20,13 +20,13 @@ struct PopDemand {
   std::string_view group{};
   // A new command may run before earlier clients if a key has this many elements.
   uint64_t backlog = kNoBacklog;
-  uint32_t count = TurnWaiter::kAll;
+  uint32_t count = ReportedWaiter::kAll;
 
   // The result refers to the words. REQUIRES: the command is blocking, and its arity fits.
   [[nodiscard]] static PopDemand of(const command::Command& command,
                                     std::span<const std::string_view> words);
 
-  [[nodiscard]] TurnQueue queue(DbIndex database, std::string_view key) const {
+  [[nodiscard]] PermitQueue queue(DbIndex database, std::string_view key) const {
     return {database, std::string(key), type, std::string(group)};
   }
 };

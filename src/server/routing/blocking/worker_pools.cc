@@ -1,4 +1,4 @@
-#include "server/routing/worker_pools.h"
+#include "server/routing/blocking/worker_pools.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,7 +15,7 @@
 
 #include "base/table_sizes.h"
 #include "cluster/member/contract/message_audience.h"
-#include "server/routing/remote_subscribers.h"
+#include "server/routing/messages/remote_subscribers.h"
 
 namespace quoris::server {
 

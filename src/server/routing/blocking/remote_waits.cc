@@ -1,7 +1,8 @@
-#include "server/routing/remote_waits.h"
+#include "server/routing/blocking/remote_waits.h"
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/units.h"
@@ -11,7 +12,6 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/shared_data.h"
-#include "server/routing/slot_checks.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/buffer_limits.h"
 
@@ -21,51 +21,55 @@ namespace quoris::server {
 
 std::string RemoteWaits::encode(const Session& session, std::optional<WaitKeyView> key,
                                 std::span<const std::string_view> words,
-                                const std::optional<TurnRequest>& turn, int64_t deadline_ms) const {
+                                const std::optional<PermitRequest>& permit,
+                                int64_t deadline_ms) const {
   RemoteRequestWriter content(RemoteRequestKind::blocking, session);
   content.number(static_cast<uint64_t>(deadline_ms) << kPopDeadlineShift |
                  raw(runtime_.cluster()->number()));
   content.number(key ? raw(key->type) + uint64_t{1} : 0);
   if (key) content.word(key->name);
   content.words(words);
-  if (turn && reporter_.is_supported()) {
+  if (permit && reporter_.is_supported()) {
     content.number(1);
-    content.word(encode_fields(*turn));
+    content.word(encode_fields(*permit));
   }
   return content.take();
 }
 
-void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answer) {
-  if (wait.pool != nullptr) ++wait.pool->blocked;
+void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& answer) {
+  QUORIS_ASSERT(waiter.state() == Waiter::State::blocked);
+  if (waiter.pool != nullptr) ++waiter.pool->blocked;
   const SessionId id = session.id();
-  wait.type = static_cast<store::Type>(answer.type);
-  wait.positions = answer.keys;
-  std::erase_if(wait.positions, [&](uint32_t at) { return at >= wait.request.lengths.size(); });
-  const QueueId queue{.database = wait.db,
-                      .type = wait.type,
-                      .group = std::string(wait.again.group()),
-                      .claim = std::string(wait.again.claim())};
-  wait.queue = queue;
-  wait.count = PopDemand::of(*wait.request.command, wait.arguments()).count;
+  waiter.type = static_cast<store::Type>(answer.type);
+  waiter.positions = answer.keys;
+  std::erase_if(waiter.positions, [&](uint32_t at) { return at >= waiter.request.lengths.size(); });
+  const QueueId queue{.database = waiter.db,
+                      .type = waiter.type,
+                      .group = std::string(waiter.again.group()),
+                      .claim = std::string(waiter.again.claim())};
+  waiter.queue = queue;
+  waiter.count = PopDemand::of(*waiter.request.command, waiter.arguments()).count;
   // The sequencer doesn't tell primaries of waiting nodes, so this node has to poll. With a shared
   // answer, the client whose attempt it was has just done so.
+  const bool spans_partitions = waiter.spans_partitions(runtime_.partitions());
   const bool must_poll =
-      spans_partitions(wait) && (wait.pool == nullptr || wait.pool->shared_answer == nullptr);
-  if (!spans_partitions(wait) || wait.type == store::Type::stream) {
-    wait.for_each_key([&](std::string_view key) {
-      if (must_poll || woken_ticket(key) >= wait.ticket) wait.note_filled(key);
+      spans_partitions && (waiter.pool == nullptr || waiter.pool->shared_answer == nullptr);
+  if (!spans_partitions || waiter.type == store::Type::stream) {
+    waiter.for_each_key([&](std::string_view key) {
+      if (must_poll || woken_ticket(key) >= waiter.ticket) waiter.note_filled(key);
     });
   }
   if (!queue.group.empty()) {
-    wait.for_each_key([&](std::string_view key) {
-      const auto added = groups_[queue.group].add({wait.db, key, wait.type}, {wait.ticket, id});
-      if (added) wait.group_queues.push_back(*added);
+    waiter.for_each_key([&](std::string_view key) {
+      const auto added =
+          groups_[queue.group].add({waiter.db, key, waiter.type}, {waiter.ticket, id});
+      if (added) waiter.group_queues.push_back(*added);
     });
   }
   std::vector<std::string> for_queue;
-  if (!wait.is_reader()) for_queue.swap(wait.filled);
-  const bool reads_from_end = wait.is_reader() && std::ranges::count(wait.arguments(), "$") > 0;
-  waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
+  if (!waiter.is_reader()) for_queue.swap(waiter.filled);
+  const bool reads_from_end = waiter.is_reader() && std::ranges::count(waiter.arguments(), "$") > 0;
+  waits_.block(*this, connections_.clients(), session, std::move(waiter), answer.timeout_ms);
   update_listener();
   if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
   if (must_poll && queue.type != store::Type::stream) {
@@ -78,38 +82,12 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
   for (const std::string& key : for_queue) wake_queue(key, queue);
 }
 
-bool RemoteWaits::spans_partitions(const Wait& wait) const {
-  return wait.partition == member::sequencer_of(runtime_.partitions());
-}
-
-bool RemoteWaits::retries_at_sequencer(const Wait& wait) const {
-  if (!spans_partitions(wait) || wait.type == store::Type::stream) return false;
-  const bool only_pops =
-      wait.positions.size() > 1 || QUORIS_PLANTED("server: a pool retries BLMOVE in one partition");
-  return !only_pops || wait.pool == nullptr || !wait.pool->has_many_blocked();
-}
-
-std::vector<std::string_view> RemoteWaits::keys_with_priority(const Wait& wait) const {
-  std::vector<std::string_view> keys;
-  if (!spans_partitions(wait) || wait.type == store::Type::stream) return keys;
-  if (QUORIS_PLANTED("server: a pool ignores the priority of keys")) return keys;
-  wait.for_each_key([&keys](std::string_view key) { keys.push_back(key); });
-  keys.erase(std::ranges::find(keys, wait.filled.front()), keys.end());
-  return keys;
-}
-
 // Registrations name keyspaces of partition 0, so all keys have to be polled again.
 void RemoteWaits::on_fork() {
   registrations_ = {};
   watched_.clear();
   if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
-  for (const auto& [id, wait] : waits_.all()) waits_.at(id).partition = partition_of(wait);
-}
-
-PartitionIndex RemoteWaits::partition_of(const Wait& wait) const {
-  const std::optional<Slot> slot = only_slot_of(*wait.request.command, wait.arguments());
-  return slot ? topology::partition_of(*slot, runtime_.partitions())
-              : member::sequencer_of(runtime_.partitions());
+  for (const auto& [id, waiter] : waits_.all()) waits_.at(id).route_anew(runtime_.partitions());
 }
 
 void RemoteWaits::fail_all() {
@@ -152,18 +130,19 @@ void RemoteWaits::poll(bool claims_only) {
       continue;
     }
     const auto add_poll = [&, name = key.name](SessionId id) {
-      Wait& wait = waits_.at(id);
-      wait.note_filled(name);
-      polling.emplace(wait.ticket, id);
+      Waiter& waiter = waits_.at(id);
+      waiter.note_filled(name);
+      polling.emplace(waiter.ticket, id);
     };
     std::map<QueueId, SessionId> pollers;
     waiters.for_each([&](SessionId id) {
-      const Wait& wait = waits_.at(id);
-      if (wait.queue.claim.empty() ? claims_only : runtime_.gate().holds(GateAction::client_write))
+      const Waiter& waiter = waits_.at(id);
+      if (waiter.queue.claim.empty() ? claims_only
+                                     : runtime_.gate().holds(GateAction::client_write))
         return;
       if (connections_.clients().find(id)->is_leaving()) return;
-      if (wait.is_reader() || wait.is_stalled) return add_poll(id);
-      pollers.try_emplace(wait.queue, id);
+      if (waiter.is_reader() || waiter.is_stalled) return add_poll(id);
+      pollers.try_emplace(waiter.queue, id);
     });
     for (const auto& [queue, id] : pollers) add_poll(id);
   }
@@ -172,14 +151,10 @@ void RemoteWaits::poll(bool claims_only) {
 
 // The timeout takes effect when these retries have found nothing, or one of them has failed.
 void RemoteWaits::poll_before_timeout(SessionId id) {
-  Wait& wait = waits_.at(id);
-  wait.for_each_key([&wait](std::string_view key) { wait.note_filled(key); });
-  wait.retry();
-  wait.last_polls = wait.filled.size();
-}
-
-void RemoteWaits::Wait::note_filled(std::string_view key) {
-  if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
+  Waiter& waiter = waits_.at(id);
+  waiter.for_each_key([&waiter](std::string_view key) { waiter.note_filled(key); });
+  waiter.retry();
+  waiter.last_polls = waiter.filled.size();
 }
 
 void RemoteWaits::watch(WaitKeyView key) {
@@ -217,16 +192,17 @@ void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_
   if (serves_in_place()) return mark_ready({queue.database, key, queue.type});
   while (const auto next = next_waiter({queue.database, key, queue.type}, queue.group, after)) {
     after = next->ticket;
-    Wait& wait = waits_.at(next->session);
-    if (wait.queue != queue) continue;
+    Waiter& waiter = waits_.at(next->session);
+    if (waiter.queue != queue) continue;
     if (QUORIS_PLANTED("order: the newest waiter is served first") &&
         waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
       continue;
     }
-    if (!wait.is_in_flight && connections_.clients().find(next->session)->is_leaving()) continue;
-    wait.note_filled(key);
-    wait.retry();
-    if (!wait.is_stalled) return;
+    if (!waiter.is_in_flight() && connections_.clients().find(next->session)->is_leaving())
+      continue;
+    waiter.note_filled(key);
+    waiter.retry();
+    if (!waiter.is_stalled) return;
   }
 }
 
@@ -236,7 +212,7 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
        at != watched_.end() && at->db == database && at->name == key;) {
     at = watched_.erase(at);
   }
-  woken_ticket(key) = last_ticket_;
+  note_woken(key);
   std::set<QueueId> queues;
   const auto wake_waiters = [&](const WaitKey& awaited, const WaitQueue& waiters) {
     if (serves_in_place()) return mark_ready({database, key, awaited.type});
@@ -246,12 +222,12 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
       return;
     }
     waiters.for_each([&](SessionId id) {
-      Wait& wait = waits_.at(id);
-      if (wait.is_reader()) {
-        wait.note_filled(key);
-        wait.retry();
+      Waiter& waiter = waits_.at(id);
+      if (waiter.is_reader()) {
+        waiter.note_filled(key);
+        waiter.retry();
       } else {
-        queues.insert(wait.queue);
+        queues.insert(waiter.queue);
       }
     });
   };
@@ -261,59 +237,61 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
 
 // A retry can fail where those of the clients behind it would succeed: they may use a lower
 // consistency level, or need neither the sequencer nor this client's other keys.
-void RemoteWaits::update_stalled(Wait& wait, member::Outcome outcome) {
+void RemoteWaits::update_stalled(Waiter& waiter, member::Outcome outcome) {
   if (outcome == member::Outcome::done) {
-    wait.is_stalled = false;
+    waiter.is_stalled = false;
     return;
   }
-  if (outcome != member::Outcome::unavailable && !wait.is_sequenced) return;
-  if (std::exchange(wait.is_stalled, true)) return;
-  if (wait.is_sequenced) stall_transactions_behind(wait);
-  reporter_.report_later(wait.turn_queue(wait.asked));
-  wake_queue(wait.asked, wait.queue, wait.ticket);
-  for (const std::string& key : wait.filled) wake_queue(key, wait.queue, wait.ticket);
+  if (outcome != member::Outcome::unavailable && !waiter.is_sequenced) return;
+  if (std::exchange(waiter.is_stalled, true)) return;
+  if (waiter.is_sequenced) stall_transactions_behind(waiter);
+  reporter_.report_later(waiter.permit_queue(waiter.asked));
+  wake_queue(waiter.asked, waiter.queue, waiter.ticket);
+  for (const std::string& key : waiter.filled) wake_queue(key, waiter.queue, waiter.ticket);
 }
 
 // Each failure at the sequencer takes seconds, so the clients that may share it retry together.
-void RemoteWaits::stall_transactions_behind(const Wait& failed) {
+void RemoteWaits::stall_transactions_behind(const Waiter& failed) {
   const WaitKeyView key{.db = failed.db, .name = failed.asked, .type = failed.type};
   for (uint64_t after = failed.ticket; const auto next = waits_.index().next(key, after);) {
     after = next->ticket;
-    Wait& wait = waits_.at(next->session);
-    if (!wait.is_stalled && !retries_at_sequencer(wait)) return;
-    wait.is_stalled = true;
+    Waiter& waiter = waits_.at(next->session);
+    if (!waiter.is_stalled && !waiter.retries_at_sequencer(runtime_.partitions())) return;
+    waiter.is_stalled = true;
   }
 }
 
 void RemoteWaits::serve(SessionId id, std::string&& reply) {
-  Wait& wait = waits_.at(id);
-  wait.reply = std::move(reply);
-  const QueueId queue = wait.queue;
+  Waiter& waiter = waits_.at(id);
+  QUORIS_ASSERT(waiter.state() == Waiter::State::blocked);
+  waiter.reply = std::move(reply);
+  const QueueId queue = waiter.queue;
   std::vector<std::string> keys;
-  if (!wait.is_reader()) {
-    wait.note_filled(wait.asked);
+  if (!waiter.is_reader()) {
+    waiter.note_filled(waiter.asked);
     // The command's order is the keys' priority.
-    wait.for_each_key([&](std::string_view key) {
-      if (std::erase(wait.filled, key) > 0) keys.emplace_back(key);
+    waiter.for_each_key([&](std::string_view key) {
+      if (std::erase(waiter.filled, key) > 0) keys.emplace_back(key);
     });
     for (const std::string& key : keys) {
       // A pop at its key's primary has reported the next client itself.
-      const TurnQueue turns = wait.turn_queue(key);
-      if (wait.is_sequenced || wait.is_in_window || key != wait.asked ||
-          reporter_.has_deferred(turns)) {
-        reporter_.report_later(turns);
+      const PermitQueue served = waiter.permit_queue(key);
+      if (waiter.is_sequenced || waiter.is_in_window || key != waiter.asked ||
+          reporter_.has_deferred(served)) {
+        reporter_.report_later(served);
       }
     }
   }
-  if (wait.is_in_window && keys.size() == 1 && queue.claim.empty() && !serves_in_place())
+  if (waiter.is_in_window && keys.size() == 1 && queue.claim.empty() && !serves_in_place())
     keys.clear();
-  // The next turn may be another node's. A poll finds that out more cheaply than a retry.
-  const bool polls = keys.size() == 1 && !wait.has_next_turn && queue.type != store::Type::stream &&
-                     !serves_in_place() && reporter_.is_supported();
+  // The next permit may be another node's. A poll finds that out more cheaply than a retry.
+  const bool polls = keys.size() == 1 && !waiter.has_next_permit &&
+                     queue.type != store::Type::stream && !serves_in_place() &&
+                     reporter_.is_supported();
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   if (polls) {
     const WaitKeyView key{queue.database, keys.front(), queue.type};
-    watched_.erase({key.db, keys.front(), key.type});
+    unwatch({key.db, keys.front(), key.type});
     if (waits_.index().next(key)) watch(key);
     return;
   }
@@ -322,29 +300,30 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
 }
 
 void RemoteWaits::forget(SessionId id) {
-  const Wait wait = waits_.take(id);
-  if (wait.pool != nullptr) pools_.unblock(*wait.pool);
-  if (wait.is_reader()) return;
-  if (const auto group = groups_.find(wait.queue.group); group != groups_.end()) {
-    for (const auto& queue : wait.group_queues) group->second.remove(queue, wait.ticket);
+  const Waiter waiter = waits_.take(id);
+  if (waiter.pool != nullptr) pools_.unblock(*waiter.pool);
+  if (waiter.is_reader()) return;
+  if (const auto group = groups_.find(waiter.queue.group); group != groups_.end()) {
+    for (const auto& queue : waiter.group_queues) group->second.remove(queue, waiter.ticket);
     if (group->second.queues().empty()) groups_.erase(group);
   }
   // Idle workers with many keys leave and return all the time, so they report only when asked.
   constexpr size_t kReportedKeysMax = 8;
-  if (!spans_partitions(wait) && wait.positions.size() <= kReportedKeysMax) {
-    wait.for_each_key([&](std::string_view key) {
-      if (!waits_.index().next({wait.db, key, wait.type})) {
-        reporter_.report_later(wait.turn_queue(key));
+  if (!waiter.spans_partitions(runtime_.partitions()) &&
+      waiter.positions.size() <= kReportedKeysMax) {
+    waiter.for_each_key([&](std::string_view key) {
+      if (!waits_.index().next({waiter.db, key, waiter.type})) {
+        reporter_.report_later(waiter.permit_queue(key));
       }
     });
   }
-  if (wait.is_in_flight) reporter_.report_later(wait.turn_queue(wait.asked));
-  for (const std::string& key : wait.filled) reporter_.report_later(wait.turn_queue(key));
+  if (waiter.is_in_flight()) reporter_.report_later(waiter.permit_queue(waiter.asked));
+  for (const std::string& key : waiter.filled) reporter_.report_later(waiter.permit_queue(key));
   // Pass this client's pending wake-ups on to the next client in the queue.
   const NodeNumber self = runtime_.cluster()->number();
-  if (wait.is_in_flight) shared_.notifier().notify_key_ready(self, wait.db, wait.asked);
-  for (const std::string& key : wait.filled)
-    shared_.notifier().notify_key_ready(self, wait.db, key);
+  if (waiter.is_in_flight()) shared_.notifier().notify_key_ready(self, waiter.db, waiter.asked);
+  for (const std::string& key : waiter.filled)
+    shared_.notifier().notify_key_ready(self, waiter.db, key);
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -353,16 +332,17 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
   reply.error(router_.cut_off_error(*connections_.clients().find(id)));
 }
 
-// --- turns --------------------------------------------------------------------------------------
+// --- permits ------------------------------------------------------------------------------------
 
 void RemoteWaits::receive(const member::Notification& notification) {
   if (notification.kind == member::Notification::Kind::turn_offer) {
-    if (const auto offer = decode_fields<TurnOffer>(notification.text)) reporter_.on_offer(*offer);
+    if (const auto offer = decode_fields<PermitOffer>(notification.text))
+      reporter_.on_offer(*offer);
     return;
   }
-  const auto report = decode_fields<TurnReport>(notification.text);
+  const auto report = decode_fields<PermitReport>(notification.text);
   if (report && raw(report->queue.database) < runtime_.layout().databases()) {
-    arbiter_.update(*report, TurnArbiter::Source::notification);
+    arbiter_.update(*report, PermitArbiter::Source::notification);
   }
 }
 
@@ -399,16 +379,16 @@ void RemoteWaits::serve_key(const WaitKey& key) {
     const auto next = waits_.index().next(view, after);
     if (!next) break;
     after = next->ticket;
-    Wait& wait = waits_.at(next->session);
-    if (wait.is_served || done.contains(wait.queue) ||
+    Waiter& waiter = waits_.at(next->session);
+    if (waiter.is_served() || done.contains(waiter.queue) ||
         connections_.clients().find(next->session)->is_leaving()) {
       continue;
     }
-    wait.note_filled(key.name);
-    wait.retry();
-    if (wait.is_served || wait.is_reader() || wait.is_stalled) continue;
+    waiter.note_filled(key.name);
+    waiter.retry();
+    if (waiter.is_served() || waiter.is_reader() || waiter.is_stalled) continue;
     if (key.type != store::Type::stream) break;  // only streams have several queues
-    done.insert(wait.queue);
+    done.insert(waiter.queue);
   }
   is_serving_ = false;
 }

@@ -1,4 +1,4 @@
-#include "server/routing/remote_subscribers.h"
+#include "server/routing/messages/remote_subscribers.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/routing/message_gate.h"
+#include "server/routing/messages/message_gate.h"
 
 #include <algorithm>
 #include <iterator>

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "server/routing/key_buckets.h"
+#include "server/routing/blocking/key_buckets.h"
 
 namespace quoris::server {
 

@@ -1,4 +1,4 @@
-#include "server/routing/message_plan.h"
+#include "server/routing/messages/message_plan.h"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "server/routing/message_filter.h"
+#include "server/routing/messages/message_filter.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 // Clients that would take the same elements form a queue. Only its head retries, so they are served
 // in the order of their arrival at this node. A client whose retry has failed is *stalled* until a
 // retry is answered: the next client retries beside it. The primary decides between the heads of
-// different nodes (turns/arbiter.h), and may let the clients behind them retry too.
+// different nodes (arbiter.h), and may let the clients behind them retry too.
 //
 // The primary of the only partition needs no notification for its own clients. Like a standalone
 // node, it serves them right after the command that fills their key. Only their replies wait.
@@ -35,12 +35,13 @@
 #include "command/table.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_table.h"
+#include "server/routing/blocking/arbiter.h"
+#include "server/routing/blocking/reporter.h"
+#include "server/routing/blocking/wait_registrations.h"
+#include "server/routing/blocking/waiter.h"
+#include "server/routing/blocking/worker_pools.h"
 #include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
-#include "server/routing/turns/arbiter.h"
-#include "server/routing/turns/reporter.h"
-#include "server/routing/wait_registrations.h"
-#include "server/routing/worker_pools.h"
 
 namespace quoris::server {
 
@@ -52,6 +53,8 @@ class SharedData;
 
 class RemoteWaits final : public store::KeyWaiters {
  public:
+  using QueueId = Waiter::QueueId;
+
   RemoteWaits(Runtime& runtime, Connections& connections, Exec& exec, SharedData& shared,
               Router& router)
       : runtime_(runtime),
@@ -82,7 +85,7 @@ class RemoteWaits final : public store::KeyWaiters {
 
   [[nodiscard]] BlockingKeys blocking_keys() const { return waits_.blocking_keys(); }
 
-  // --- turns ------------------------------------------------------------------------------------
+  // --- permits ----------------------------------------------------------------------------------
   void receive(const member::Notification& notification);
 
   [[nodiscard]] bool has_work() const { return reporter_.has_work() || arbiter_.has_work(); }
@@ -90,7 +93,7 @@ class RemoteWaits final : public store::KeyWaiters {
   // Sends the pending reports and offers. REQUIRES: no command runs.
   void flush();
 
-  [[nodiscard]] TurnArbiter& arbiter() { return arbiter_; }
+  [[nodiscard]] PermitArbiter& arbiter() { return arbiter_; }
 
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
@@ -109,108 +112,86 @@ class RemoteWaits final : public store::KeyWaiters {
     tables.add("blocked_groups", groups_.size());
     tables.add("polled_keys", watched_.size());
     tables.add("wait_registrations", registrations_.size());
-    tables.add("turn_queues", arbiter_.size());
+    tables.add("turn_queues", arbiter_.size());  // a released name
     reporter_.report_tables(tables);
     pools_.report_tables(tables);
   }
 
- private:
-  friend class BlockingPlan;
-  friend class TurnReporter;
+  // --- for the plans and the reporter -----------------------------------------------------------
+  [[nodiscard]] WorkerPools& pools() { return pools_; }
 
-  // Identifies a queue of blocked clients among the queues of one key.
-  struct QueueId {
-    DbIndex database{0};
-    store::Type type = store::Type::string;
-    std::string group{};  // the consumer group of a stream
-    std::string claim{};  // the min-idle-time of XREADGROUP CLAIM, or empty
+  [[nodiscard]] PermitReporter& reporter() { return reporter_; }
 
-    auto operator<=>(const QueueId&) const = default;
-  };
+  [[nodiscard]] uint64_t take_ticket() { return ++last_ticket_; }
 
-  struct Wait : KeyWait {
-    PartitionIndex partition{0};
-    QueueId queue{};
-    Arrival arrival = kEarliestArrival;
-    uint32_t count = TurnWaiter::kAll;  // the most elements that the command takes
-    std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
-    std::vector<WaitIndex::Queues::iterator> group_queues{};  // in `groups_`
-    WorkerPools::Pool* pool = nullptr;
-    bool is_in_flight = false;
-    bool is_served = false;     // the request in flight has run here, and only its reply waits
-    bool is_sequenced = false;  // the latest retry went to the sequencer
-    bool is_stalled = false;
-    bool has_next_turn = false;  // the primary has offered the turn to a later client of this node
-    bool is_in_window = false;   // the primary offers several turns at once, so nobody has to poll
-    size_t last_polls = 0;       // the retries that may still follow the timeout
-    std::string asked{};         // the key of the latest request
-    std::string reply{};
-    std::function<void()> resume{};  // set while the plan is suspended
+  [[nodiscard]] uint64_t last_ticket() const { return last_ticket_; }
 
-    [[nodiscard]] bool is_read() const { return !request.command->may_change_data(); }
-
-    // Returns true for XREAD, which consumes nothing and so doesn't queue behind other clients.
-    [[nodiscard]] bool is_reader() const {
-      return queue.type == store::Type::stream && queue.group.empty();
-    }
-
-    void note_filled(std::string_view key);
-
-    [[nodiscard]] TurnQueue turn_queue(std::string_view key) const {
-      return {db, std::string(key), type, queue.group};
-    }
-
-    // Makes the plan retry, unless it is doing so already. Never unblocks the client itself.
-    void retry() {
-      if (resume) std::exchange(resume, nullptr)();
-    }
-  };
-
-  friend class WaitTable<Wait>;
-
-  [[nodiscard]] uint64_t& woken_ticket(std::string_view key) {
-    return woken_tickets_[hash_bytes(key, HashSecret{}) % woken_tickets_.size()];
+  // Returns null unless the client is blocked.
+  [[nodiscard]] Waiter* find(SessionId id) {
+    return waits_.all().contains(id) ? &waits_.at(id) : nullptr;
   }
 
-  void block(Session& session, Wait wait, const BlockingAnswer& answer);
+  // REQUIRES: the client is blocked.
+  [[nodiscard]] Waiter& at(SessionId id) { return waits_.at(id); }
+
+  // Returns true while serve_key() runs, where a retry may run at once.
+  [[nodiscard]] bool is_serving() const { return is_serving_; }
+
+  // How long the late pops of the last seconds have taken.
+  [[nodiscard]] int64_t pop_delay_ms() const { return pop_delay_ms_; }
+
+  void set_pop_delay_ms(int64_t ms) { pop_delay_ms_ = ms; }
+
+  // Makes the clients whose first attempts are unanswered retry the key if they block.
+  void note_woken(std::string_view key) { woken_ticket(key) = last_ticket_; }
+
+  // Blocks the client, and takes its waiter over.
+  void block(Session& session, Waiter waiter, const BlockingAnswer& answer);
+  // Unblocks the client with this reply, and wakes the clients behind it.
+  void serve(SessionId id, std::string&& reply);
   // Encodes a first attempt, or a retry for a key. A retry without words is a poll.
   [[nodiscard]] std::string encode(const Session& session, std::optional<WaitKeyView> key,
                                    std::span<const std::string_view> words,
-                                   const std::optional<TurnRequest>& turn,
+                                   const std::optional<PermitRequest>& permit,
                                    int64_t deadline_ms = 0) const;
-  // Returns true if this node is the primary of the only partition.
-  [[nodiscard]] bool serves_in_place() const;
-  [[nodiscard]] bool may_have_data(WaitKeyView key) const;
-  void mark_ready(WaitKeyView key);
-  void update_listener();
-  // Returns the keys of a pop across slots that come before its first filled key.
-  [[nodiscard]] std::vector<std::string_view> keys_with_priority(const Wait& wait) const;
-  [[nodiscard]] PartitionIndex partition_of(const Wait& wait) const;
-  [[nodiscard]] bool spans_partitions(const Wait& wait) const;
-  // Returns true if the wait's retries run at the sequencer.
-  [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
-  void update_stalled(Wait& wait, member::Outcome outcome);
-  void stall_transactions_behind(const Wait& failed);
-  // Polls a key that some client awaits, unless it is in `watched_`. Not for streams.
+  void update_stalled(Waiter& waiter, member::Outcome outcome);
+  // Polls a key that some client awaits, unless its next element will be reported. Not for streams.
   void watch(WaitKeyView key);
-  void serve(SessionId id, std::string&& reply);
-  void forget(SessionId id);
-  void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
-  void schedule_poll(bool claims_only);
-  void poll(bool claims_only);
-  void poll_before_timeout(SessionId id);
+
+  // Notes that the key's next element may not be reported.
+  void unwatch(const WaitKey& key) { watched_.erase(key); }
+
   // As WaitIndex::next(). If a group is named, skips the clients outside it.
   [[nodiscard]] std::optional<KeyWaiter> next_waiter(WaitKeyView key, const std::string& group,
                                                      uint64_t after) const;
   // Makes the first client in the queue retry the key. Skips tickets up to `after`.
   void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
 
+  // --- for the WaitTable ------------------------------------------------------------------------
+  void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
+  void forget(SessionId id);
+
+ private:
+  [[nodiscard]] uint64_t& woken_ticket(std::string_view key) {
+    return woken_tickets_[hash_bytes(key, HashSecret{}) % woken_tickets_.size()];
+  }
+
+  // Returns true if this node is the primary of the only partition.
+  [[nodiscard]] bool serves_in_place() const;
+  [[nodiscard]] bool may_have_data(WaitKeyView key) const;
+  void mark_ready(WaitKeyView key);
+  void update_listener();
+  void stall_transactions_behind(const Waiter& failed);
+  void schedule_poll(bool claims_only);
+  void poll(bool claims_only);
+  void poll_before_timeout(SessionId id);
+
   Runtime& runtime_;
   Connections& connections_;
   Exec& exec_;
   SharedData& shared_;
   Router& router_;
-  WaitTable<Wait> waits_;
+  WaitTable<Waiter> waits_;
   // The consumers of streams again, by group: a stream may have hundreds of groups.
   std::map<std::string, WaitIndex> groups_;
   // For each hash of a key: the newest ticket at its last wake-up, which may arrive before the
@@ -220,12 +201,12 @@ class RemoteWaits final : public store::KeyWaiters {
   std::set<WaitKey, WaitKeyOrder> watched_;
   WorkerPools pools_;
   uint64_t last_ticket_ = 0;
-  bool is_serving_ = false;   // serve_key() is running
-  int64_t pop_delay_ms_ = 0;  // how long the late pops of the last seconds have taken
+  bool is_serving_ = false;
+  int64_t pop_delay_ms_ = 0;
   std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
   WaitRegistrations registrations_;
-  TurnArbiter arbiter_;
-  TurnReporter reporter_{*this};
+  PermitArbiter arbiter_;
+  PermitReporter reporter_{runtime_, connections_, shared_, *this};
 };
 
 }  // namespace quoris::server

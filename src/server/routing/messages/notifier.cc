@@ -1,4 +1,4 @@
-#include "server/routing/notifier.h"
+#include "server/routing/messages/notifier.h"
 
 #include "base/field_codec.h"
 #include "base/text.h"

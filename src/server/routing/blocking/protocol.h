@@ -1,5 +1,5 @@
-// What nodes tell each other about the order of blocked clients
-// (docs/internals/notifications.md, "Turns").
+// What nodes tell each other about the order of blocked clients. A *permit* lets a client take a
+// key's next element (docs/internals/notifications.md, "Permits").
 // All of it needs Feature::wait_turns.
 #pragma once
 
@@ -22,75 +22,78 @@ inline constexpr Arrival kNoArrival = 0;
 inline constexpr Arrival kEarliestArrival = 1;
 
 // Names the clients, on all nodes, that compete for the same elements.
-struct TurnQueue {
+struct PermitQueue {
   DbIndex database{0};
   std::string key{};
   store::Type type = store::Type::string;  // sorts before all other types
   std::string group{};                     // the consumer group of a stream
 
-  auto operator<=>(const TurnQueue&) const = default;
-  static constexpr FieldList<&TurnQueue::database, &TurnQueue::key, &TurnQueue::type,
-                             &TurnQueue::group>
+  auto operator<=>(const PermitQueue&) const = default;
+  static constexpr FieldList<&PermitQueue::database, &PermitQueue::key, &PermitQueue::type,
+                             &PermitQueue::group>
       kFields{};
 };
 
-struct TurnWaiter {
+struct ReportedWaiter {
   static constexpr uint32_t kAll = UINT32_MAX;
 
   Arrival arrival = kNoArrival;
   uint32_t count = kAll;  // the most elements that its command takes
 
-  static constexpr FieldList<&TurnWaiter::arrival, &TurnWaiter::count> kFields{};
+  static constexpr FieldList<&ReportedWaiter::arrival, &ReportedWaiter::count> kFields{};
 };
 
 // A node tells a primary about its first clients in a queue.
-struct TurnReport {
+struct PermitReport {
   static constexpr size_t kWaitersMax = 16;
 
-  TurnQueue queue{};
+  PermitQueue queue{};
   NodeNumber node{0};
   Arrival first = kNoArrival;
   // The report doesn't cover this ticket and later ones, whose first attempts are unanswered.
   uint64_t open_ticket = 0;
   uint64_t backlog = 0;  // the elements with which its first deferred command may run; 0: none
-  std::vector<TurnWaiter> waiters{};  // includes those whose pops are in flight
+  std::vector<ReportedWaiter> waiters{};  // includes those whose pops are in flight
 
-  static constexpr FieldList<&TurnReport::queue, &TurnReport::node, &TurnReport::first,
-                             &TurnReport::open_ticket, &TurnReport::backlog, &TurnReport::waiters>
+  static constexpr FieldList<&PermitReport::queue, &PermitReport::node, &PermitReport::first,
+                             &PermitReport::open_ticket, &PermitReport::backlog,
+                             &PermitReport::waiters>
       kFields{};
 };
 
 // A primary tells a node that its client with this arrival may take an element. kNoArrival tells it
 // to repeat all its deferred commands instead.
-struct TurnOffer {
-  TurnQueue queue{};
+struct PermitOffer {
+  PermitQueue queue{};
   Arrival first = kNoArrival;
   Arrival last = kNoArrival;  // if set, its clients up to this arrival may all take theirs
 
-  static constexpr FieldList<&TurnOffer::queue, &TurnOffer::first, &TurnOffer::last> kFields{};
+  static constexpr FieldList<&PermitOffer::queue, &PermitOffer::first, &PermitOffer::last>
+      kFields{};
 };
 
 // Follows a RemoteRequestKind::blocking, as a list of one word.
-struct TurnRequest {
+struct PermitRequest {
   uint64_t ticket = 0;
-  Arrival arrival = kNoArrival;        // none at first; if set without a report, it may overtake
-  Arrival newest = kNoArrival;         // the sender's clock
-  std::optional<TurnReport> report{};  // for the queue in which the client waits
-  Arrival next = kNoArrival;           // replaces the report's `first` if the command replies
+  Arrival arrival = kNoArrival;          // none at first; if set without a report, it may overtake
+  Arrival newest = kNoArrival;           // the sender's clock
+  std::optional<PermitReport> report{};  // for the queue in which the client waits
+  Arrival next = kNoArrival;             // replaces the report's `first` if the command replies
 
-  static constexpr FieldList<&TurnRequest::ticket, &TurnRequest::arrival, &TurnRequest::newest,
-                             &TurnRequest::report, &TurnRequest::next>
+  static constexpr FieldList<&PermitRequest::ticket, &PermitRequest::arrival,
+                             &PermitRequest::newest, &PermitRequest::report, &PermitRequest::next>
       kFields{};
 };
 
 // Follows the BlockingAnswer and the WaitAgain of a first attempt that has to wait.
-struct TurnAnswer {
+struct PermitAnswer {
   Arrival arrival = kNoArrival;
   // Set if the command has not run, because earlier clients are being served from this queue.
-  std::optional<TurnQueue> deferred_in{};
+  std::optional<PermitQueue> deferred_in{};
   uint64_t backlog = 0;
 
-  static constexpr FieldList<&TurnAnswer::arrival, &TurnAnswer::deferred_in, &TurnAnswer::backlog>
+  static constexpr FieldList<&PermitAnswer::arrival, &PermitAnswer::deferred_in,
+                             &PermitAnswer::backlog>
       kFields{};
 };
 

@@ -5,12 +5,12 @@
 #include "tests/fails_with.h"
 #include "tests/server/cluster/inline_client.h"
 
-namespace quoris::server::turns_test {
+namespace quoris::server::permits_test {
 namespace {
 
 // The first node is the primary of `queue`.
-struct TurnBench : ThreeMembers {
-  explicit TurnBench(int partitions, std::string_view release = "0.5.0")
+struct PermitBench : ThreeMembers {
+  explicit PermitBench(int partitions, std::string_view release = "0.5.0")
       : ThreeMembers(0, static_cast<uint16_t>(partitions), release) {
     REQUIRE(ask(0, {"SINTER", queue, "other"}) == "*0\r\n");
   }
@@ -31,7 +31,7 @@ struct TurnBench : ThreeMembers {
 };
 
 // Returns how many jobs 30 workers on all nodes finish in 150 ms, if each job causes a new one.
-size_t jobs_done(TurnBench& bench, std::string_view pop, int jobs) {
+size_t jobs_done(PermitBench& bench, std::string_view pop, int jobs) {
   std::deque<InlineClient> workers;
   for (size_t i = 0; i < 30; ++i) workers.emplace_back(bench, i % 3).send(bench.with_queue(pop));
   bench.run(40);
@@ -56,7 +56,7 @@ size_t jobs_done(TurnBench& bench, std::string_view pop, int jobs) {
 
 }  // namespace
 
-TEST_CASE("turns: clients of all nodes are served in arrival order", "[server]") {
+TEST_CASE("permits: clients of all nodes are served in arrival order", "[server]") {
   struct Case {
     std::string pop;
     std::string push = "RPUSH {0} e0 e1 e2 e3 e4 e5";
@@ -72,7 +72,7 @@ TEST_CASE("turns: clients of all nodes are served in arrival order", "[server]")
       {"XREADGROUP GROUP g c COUNT 1 BLOCK 0 STREAMS {0} >",
        "EVAL \"for i = 0, 5 do redis.call('XADD', KEYS[1], '*', 'f', 'e' .. i) end\" 1 {0}",
        "XGROUP CREATE {0} g $ MKSTREAM"}};
-  TurnBench bench(GENERATE(1, 8));
+  PermitBench bench(GENERATE(1, 8));
   for (const Case& one : cases) {
     CAPTURE(one.pop);
     bench.producer.ask(bench.with_queue(one.setup));
@@ -86,13 +86,13 @@ TEST_CASE("turns: clients of all nodes are served in arrival order", "[server]")
   }
 }
 
-TEST_CASE("turns: clients that release and acquire in one pipeline rotate", "[server]") {
-  TurnBench bench(GENERATE(1, 8));
+TEST_CASE("permits: clients that release and acquire in one pipeline rotate", "[server]") {
+  PermitBench bench(GENERATE(1, 8));
   for (const size_t node : {1, 0, 0, 2}) bench.blocked(node);
   bench.producer.send(bench.with_queue("RPUSH {0} token"));
-  for (size_t turn = 0; turn < 20; ++turn) {
-    CAPTURE(turn);
-    InlineClient& holder = bench.clients[turn % bench.clients.size()];
+  for (size_t round = 0; round < 20; ++round) {
+    CAPTURE(round);
+    InlineClient& holder = bench.clients[round % bench.clients.size()];
     int waited_ms = 0;
     for (; waited_ms < 20 && !has(holder.received(), "token"); ++waited_ms) bench.run(1);
     REQUIRE(waited_ms < 20);
@@ -100,8 +100,8 @@ TEST_CASE("turns: clients that release and acquire in one pipeline rotate", "[se
   }
 }
 
-TEST_CASE("turns: a client that has gone takes nothing and passes on no priority", "[server]") {
-  TurnBench bench(GENERATE(1, 8));
+TEST_CASE("permits: a client that has gone takes nothing and passes on no priority", "[server]") {
+  PermitBench bench(GENERATE(1, 8));
   for (const std::string pop : {"BLPOP {0} 0", "BLPOP other {0} 0"}) {
     InlineClient& gone = bench.blocked(1, pop);
     InlineClient& second = bench.blocked(2, pop);
@@ -114,9 +114,9 @@ TEST_CASE("turns: a client that has gone takes nothing and passes on no priority
   }
 }
 
-TEST_CASE("turns: a silent node delays the others once and briefly", "[server]") {
-  fails_with("turns: a silent node keeps its turn");
-  TurnBench bench(1);
+TEST_CASE("permits: a silent node delays the others once and briefly", "[server]") {
+  fails_with("permits: a silent node keeps its permit");
+  PermitBench bench(1);
   InlineClient& silent = bench.blocked(1);
   InlineClient& second = bench.blocked(2);
   InlineClient& third = bench.blocked(0);
@@ -133,8 +133,8 @@ TEST_CASE("turns: a silent node delays the others once and briefly", "[server]")
   CHECK(fourth.received().empty());
 }
 
-TEST_CASE("turns: a new pop waits for an offered element, but not for a backlog", "[server]") {
-  TurnBench bench(1);
+TEST_CASE("permits: a new pop waits for an offered element, but not for a backlog", "[server]") {
+  PermitBench bench(1);
   bench.blocked(1);
   bench.world.isolate(1);
   bench.producer.ask(bench.with_queue("RPUSH low z;RPUSH {0} a b c d e f g h i"));
@@ -145,8 +145,8 @@ TEST_CASE("turns: a new pop waits for an offered element, but not for a backlog"
   CHECK(bench.producer.received().ends_with(" b"));
 }
 
-TEST_CASE("turns: a node defers at most 16 commands per queue", "[server]") {
-  TurnBench bench(1);
+TEST_CASE("permits: a node defers at most 16 commands per queue", "[server]") {
+  PermitBench bench(1);
   const size_t node = GENERATE(0, 2);
   bench.blocked(1);
   bench.world.isolate(1);
@@ -160,22 +160,22 @@ TEST_CASE("turns: a node defers at most 16 commands per queue", "[server]") {
   CHECK(has(deferred.front().received(), "second"));
 }
 
-TEST_CASE("turns: a busy queue keeps most of its throughput", "[server]") {
-  TurnBench ordered(1);
-  TurnBench racing(1, "0.4.0");
+TEST_CASE("permits: a busy queue keeps most of its throughput", "[server]") {
+  PermitBench ordered(1);
+  PermitBench racing(1, "0.4.0");
   const std::string_view pop = "BLPOP other {0} 0";
   for (const int jobs : {20, 100}) {
     CAPTURE(jobs);
     CHECK(jobs_done(ordered, pop, jobs) > jobs_done(racing, pop, jobs) / 2);
   }
-  // Single turns reach an eighth.
+  // Single permits reach an eighth.
   CHECK(jobs_done(ordered, pop, 8) > jobs_done(racing, pop, 8) / 3);
-  // Without a backlog each job needs a turn, which takes less than two round trips of 2 ms.
+  // Without a backlog each job needs a permit, which takes less than two round trips of 2 ms.
   CHECK(jobs_done(ordered, pop, 4) > 150 / 4);
 }
 
-TEST_CASE("turns: a window serves the earliest clients that are still there", "[server]") {
-  TurnBench bench(GENERATE(1, 8));
+TEST_CASE("permits: a window serves the earliest clients that are still there", "[server]") {
+  PermitBench bench(GENERATE(1, 8));
   const auto [pop, add, count] = GENERATE(table<std::string, std::string, size_t>(
       {{"BLPOP {0} 0", "'RPUSH', KEYS[1]", 1},
        {"BLPOP other {0} 0", "'RPUSH', KEYS[1]", 1},
@@ -192,7 +192,7 @@ TEST_CASE("turns: a window serves the earliest clients that are still there", "[
   };
   for (size_t i = 0; i < 48; ++i) bench.blocked(i % 3, pop);
   CHECK(push(20, 500) == std::string(20, 'x') + std::string(28, '.'));
-  // Single turns would take longer.
+  // Single permits would take longer.
   CHECK(push(16, has(pop, "other") ? 40 : 10).substr(20) == "xxxxxxxxxxxxxxxx............");
   bench.clients[37].hang_up();
   bench.clients[41].hang_up();
@@ -203,9 +203,9 @@ TEST_CASE("turns: a window serves the earliest clients that are still there", "[
   CHECK(push(3, 100).substr(43) == ".xx..");
 }
 
-TEST_CASE("turns: no worker of a busy queue starves", "[server]") {
-  fails_with("turns: a poll counts as a pop");
-  TurnBench bench(8);
+TEST_CASE("permits: no worker of a busy queue starves", "[server]") {
+  fails_with("permits: a poll counts as a pop");
+  PermitBench bench(8);
   const std::string pop = "BLMOVE {0} other LEFT LEFT 0";
   for (size_t i = 0; i < 9; ++i) bench.blocked(i % 3, pop);
   bench.producer.send(bench.with_queue("RPUSH {0} job job job job"));
@@ -221,8 +221,8 @@ TEST_CASE("turns: no worker of a busy queue starves", "[server]") {
   }
 }
 
-TEST_CASE("turns: the order survives a failover", "[server]") {
-  TurnBench bench(1);
+TEST_CASE("permits: the order survives a failover", "[server]") {
+  PermitBench bench(1);
   for (const size_t node : {2, 1, 1, 2}) bench.blocked(node);
   bench.world.isolate(0);
   bench.run(8'000);
@@ -232,4 +232,4 @@ TEST_CASE("turns: the order survives a failover", "[server]") {
   }
 }
 
-}  // namespace quoris::server::turns_test
+}  // namespace quoris::server::permits_test

@@ -1,59 +1,59 @@
-#include "server/routing/turns/window.h"
+#include "server/routing/blocking/window.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
-#include "server/routing/turns/fault_points.h"
+#include "server/routing/blocking/fault_points.h"
 
 namespace quoris::server {
 namespace {
 
-constexpr size_t kWindowWaitersMax = 2 * TurnReport::kWaitersMax;
+constexpr size_t kWindowWaitersMax = 2 * PermitReport::kWaitersMax;
 // Counting a stream's unread entries takes linear time.
 constexpr uint64_t kWindowElementsMax = 1'024;
 
 }  // namespace
 
-void TurnWindow::note_contention(Arrival arrival) {
+void PermitWindow::note_contention(Arrival arrival) {
   if (arrival <= counted_) return;
   counted_ = arrival;
-  contended_turns_ += QUORIS_LIMIT(kEarlyWindowPoint, 1, kTurnsToOpen);
-  if (is_open()) QUORIS_REACHED("server: a window of turns is open");
+  contended_permits_ += QUORIS_LIMIT(kEarlyWindowPoint, 1, kPermitsToOpen);
+  if (is_open()) QUORIS_REACHED("server: a window of permits is open");
   is_contended_ = true;
 }
 
-bool TurnWindow::age() { return std::exchange(is_contended_, false); }
+bool PermitWindow::age() { return std::exchange(is_contended_, false); }
 
-void TurnWindow::join(const Client& client, uint64_t ticket, bool is_alone) {
+void PermitWindow::join(const Client& client, uint64_t ticket, bool is_alone) {
   if (!is_alone && !nodes_.contains(client.node)) return;
-  std::vector<Waiter>& waiting = nodes_[client.node].waiting;
-  if (std::ranges::count(waiting, client.waiter.arrival, &Waiter::arrival) > 0) return;
+  std::vector<Listed>& waiting = nodes_[client.node].waiting;
+  if (std::ranges::count(waiting, client.waiter.arrival, &Listed::arrival) > 0) return;
   if (waiting.size() < kWindowWaitersMax) return waiting.push_back({client.waiter, ticket});
-  waiting.back().count = TurnWaiter::kAll;
+  waiting.back().count = ReportedWaiter::kAll;
 }
 
-void TurnWindow::note_served(NodeNumber node, Arrival arrival) {
+void PermitWindow::note_served(NodeNumber node, Arrival arrival) {
   if (arrival <= kEarliestArrival) return;  // it doesn't identify a client
   std::vector<Arrival>& served = nodes_[node].served;
   if (served.size() == kWindowWaitersMax) served.erase(served.begin());
   served.push_back(arrival);
 }
 
-Arrival TurnWindow::update(const TurnReport& report) {
+Arrival PermitWindow::update(const PermitReport& report) {
   NodeWaiters& node = nodes_[report.node];
   const auto is_served = [&node](Arrival one) { return std::ranges::count(node.served, one) > 0; };
   const auto listed =
-      std::span(report.waiters).first(std::min(report.waiters.size(), TurnReport::kWaitersMax));
-  std::vector<Waiter> waiting;
+      std::span(report.waiters).first(std::min(report.waiters.size(), PermitReport::kWaitersMax));
+  std::vector<Listed> waiting;
   waiting.reserve(kWindowWaitersMax);
-  for (const TurnWaiter& waiter : listed) {
+  for (const ReportedWaiter& waiter : listed) {
     if (!is_served(waiter.arrival)) waiting.push_back({waiter});
   }
   // This one stands for the clients that the report has left out.
-  if (listed.size() == TurnReport::kWaitersMax) waiting.push_back({{listed.back().arrival + 1}});
+  if (listed.size() == PermitReport::kWaitersMax) waiting.push_back({{listed.back().arrival + 1}});
   const Arrival first = waiting.empty() ? kNoArrival : waiting.front().arrival;
-  for (const Waiter& old : std::exchange(node.waiting, std::move(waiting))) {
+  for (const Listed& old : std::exchange(node.waiting, std::move(waiting))) {
     if (old.joined_ticket >= report.open_ticket && !is_served(old.arrival)) {
       join({report.node, {old.arrival, old.count}}, old.joined_ticket, false);
     }
@@ -61,24 +61,24 @@ Arrival TurnWindow::update(const TurnReport& report) {
   return is_open() && is_served(report.first) ? first : report.first;
 }
 
-std::vector<TurnWindow::Client> TurnWindow::clients_of(std::span<const Client> heads) const {
+std::vector<PermitWindow::Client> PermitWindow::clients_of(std::span<const Client> heads) const {
   std::vector<Client> clients;
-  clients.reserve(heads.size() * TurnReport::kWaitersMax);
+  clients.reserve(heads.size() * PermitReport::kWaitersMax);
   for (const Client& head : heads) {
     const auto found = nodes_.find(head.node);
     if (found == nodes_.end()) {
       clients.push_back(head);
       continue;
     }
-    for (const Waiter& one : found->second.waiting) {
+    for (const Listed& one : found->second.waiting) {
       clients.push_back({head.node, {one.arrival, one.count}});
     }
   }
   return clients;
 }
 
-std::optional<uint64_t> TurnWindow::elements_needed(std::span<const Client> heads,
-                                                    const Client& client) const {
+std::optional<uint64_t> PermitWindow::elements_needed(std::span<const Client> heads,
+                                                      const Client& client) const {
   const bool is_new = client.waiter.arrival == kNoArrival;
   uint64_t reserved = 0;
   for (const Client& other : clients_of(heads)) {
@@ -92,7 +92,7 @@ std::optional<uint64_t> TurnWindow::elements_needed(std::span<const Client> head
   return reserved + client.waiter.count;
 }
 
-std::vector<TurnWindow::Client> TurnWindow::granted(
+std::vector<PermitWindow::Client> PermitWindow::granted(
     std::span<const Client> heads, const std::function<bool(uint64_t)>& has_elements) const {
   std::vector<Client> clients = clients_of(heads);
   std::ranges::sort(clients, {},

@@ -1,4 +1,4 @@
-// The simulator's fault points for turns.
+// The simulator's fault points for permits.
 #pragma once
 
 #include <string_view>
@@ -6,6 +6,6 @@
 namespace quoris::server {
 
 // Few simulated queues are contended for long enough to get a window otherwise.
-inline constexpr std::string_view kEarlyWindowPoint = "server: a window of turns opens at once";
+inline constexpr std::string_view kEarlyWindowPoint = "server: a window of permits opens at once";
 
 }  // namespace quoris::server
