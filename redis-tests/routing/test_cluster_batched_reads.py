@@ -56,21 +56,24 @@ class Healthy(BatchedReadsTest):
         self.client.call("FLUSHALL")
         self.client.call(*mset(0))
 
-    def calls_of(self, *words):
-        """How often each node runs the command for one call of it."""
+    def requests_of(self, level, *words):
+        """The requests that one call takes. A batched read counts as one, and its parts don't."""
         for node in self.cluster.nodes:
             node.call("CONFIG", "RESETSTAT")
+        self.client.call("CONSISTENCY", level)
         self.client.call(*words)
-        histograms = [node.ask("LATENCY", "HISTOGRAM", words[0]) for node in self.cluster.nodes]
-        return [sum(each["calls"] for each in one.values()) for one in histograms]
+        counts = self.cluster.nodes[0].info("consistency")["consistency_reads_" + level]
+        return int(counts.split(",")[0].removeprefix("answered="))
 
     def test_a_read_runs_once_per_node(self):
         # A slow machine may make a node repeat a read for each partition.
-        for words in (("MGET", *KEYS), ("EXISTS", *KEYS), ("TOUCH", *KEYS), ("DBSIZE",)):
-            self.cluster.wait(lambda: self.calls_of(*words) == [1, 1, 1],
-                              f"{words[0]} runs once per node", JOIN_S)
-        self.client.call("CONSISTENCY", "ALL")
-        self.assertEqual(sum(self.calls_of("DBSIZE")), 16)
+        for words in (("DBSIZE",), ("EXISTS", *KEYS), ("TOUCH", *KEYS), ("MGET", *KEYS)):
+            self.cluster.wait(lambda: self.requests_of("quorum", *words) == 1,
+                              f"{words[0]} is batched", JOIN_S)
+        hits = [int(node.info("stats")["keyspace_hits"]) for node in self.cluster.nodes]
+        self.assertNotIn(0, hits)
+        self.assertEqual(sum(hits), len(KEYS))
+        self.assertEqual(self.requests_of("all", "DBSIZE"), 16)
 
     def test_order_at_each_level(self):
         for value, level in enumerate(("QUORUM", "STRONG", "ALL"), 1):

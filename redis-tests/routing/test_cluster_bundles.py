@@ -77,6 +77,16 @@ class Bundles(FollowingTest):
                          [b"-OOM", b"1", 1])
         self.assertEqual(counter(self.spare, "request_bundle_commands"), before + 5)
 
+    def test_writes_that_the_link_does_not_batch_are_bundled(self):
+        self.nodes.wait_takes_streams()
+        commands = [("JSON.SET", "json", "$", 1), ("BF.ADD", "filter", 1), ("SETBIT", "bits", 9, 1),
+                    ("INCRBYFLOAT", "n", 0.5), ("GETEX", "n", "EX", 100),
+                    ("HSETEX", "hash", "EX", 100, "FIELDS", 1, "f", 1),
+                    ("HINCRBYFLOAT", "hash", "f", 0.5)]
+        before = counter(self.spare, "request_bundle_commands")
+        self.assertEqual(self.pipeline(commands), [b"OK", 1, 0, b"0.5", b"0.5", 1, b"1.5"])
+        self.assertEqual(counter(self.spare, "request_bundle_commands"), before + len(commands))
+
     def test_only_a_bundle_with_large_replies_expands(self):
         large = b"v" * 300_000
         self.primary.call("SET", "large", large)

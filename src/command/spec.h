@@ -25,7 +25,7 @@ namespace quoris::command {
 class DataContext;
 
 // Bits of CommandSpec::flags, in the order in which COMMAND INFO prints them (command_flag_names()
-// in introspection.cc). From bit 23 on they are ours and are not printed.
+// in introspection.cc). From bit 21 on they are ours and are not printed.
 enum CommandFlag : uint32_t {
   write = 1U << 0,
   readonly = 1U << 1,
@@ -61,6 +61,13 @@ enum CommandFlag : uint32_t {
   traces = 1U << 30,       // TRACE
   // SWAPDB, which must run in all partitions or in none, and rewrites all keys of two databases.
   swaps_databases = 1U << 23,
+  // A write to its first key that may share a request with other commands of a pipeline. If it has
+  // `denyoom`, its reply is small unless it has the option GET.
+  bundle_write = 1U << 22,
+  // The same for a batch of the REPLICAOF link. Every release must have such a write, and it must
+  // add little more data than its arguments.
+  link_write = 1U << 21,
+  batched_write = bundle_write | link_write,
 };
 
 // ACL categories, in the order in which COMMAND INFO prints them. @read, @write, @admin,

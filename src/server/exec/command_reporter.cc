@@ -92,7 +92,7 @@ void CommandReporter::report_to_logs(const FinishedCommand& command,
   const size_t bytes = copy.bytes();
   auto note = [this, copy = std::move(copy), microseconds = command.microseconds,
                reply_bytes = command.reply_bytes, time_us = origin.time_us,
-               is_from_script = origin.is_from_script] {
+               is_from_script = origin.is_from_script, shortened_from = origin.shortened_from] {
     const ForwardedCaller caller(copy.address, copy.name);
     const std::vector<std::string_view> arguments = copy.views();
     runtime_.command_logs().note(
@@ -101,7 +101,8 @@ void CommandReporter::report_to_logs(const FinishedCommand& command,
         {.caller = caller,
          .shown_arguments = arguments,
          .time_us = time_us,
-         .is_from_script = is_from_script});
+         .is_from_script = is_from_script,
+         .shortened_from = shortened_from});
   };
   held_->add(std::move(note), bytes);
 }

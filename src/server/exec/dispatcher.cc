@@ -334,11 +334,11 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   has_only_read_ = true;
   const uint32_t flags = exec_.scripts().flags_of(command, arguments);
   const std::string error = data_error({command, flags, arguments}, caller.db);
-  if (!error.empty()) return refuse(&command, reply, error);
+  if (!error.empty()) return refuse_for(caller, command, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
-    return refuse(&command, reply, errors::kCopyingSource);
+    return refuse_for(caller, command, reply, errors::kCopyingSource);
   if (is_behind_demotion(runtime_, caller) && (flags & command::write) != 0) [[unlikely]]
-    return refuse(&command, reply, errors::kReadOnlyReplica);
+    return refuse_for(caller, command, reply, errors::kReadOnlyReplica);
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
   if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
@@ -568,6 +568,12 @@ void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& repl
   read_clock();  // it took time of the session's share
 }
 
+void Dispatcher::refuse_for(const Caller& caller, const command::Command& command,
+                            resp::ReplyWriter& reply, std::string_view error) {
+  if (caller.is_part) return reply.error(error);
+  refuse(&command, reply, error);
+}
+
 std::span<const std::string_view> Dispatcher::in_own_name(
     const command::Command& command, std::span<const std::string_view> arguments) {
   if (!runtime_.commands().has_renamed()) [[likely]]
@@ -611,18 +617,21 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   const uint64_t took = read_clock() - started;
   const size_t reply_bytes = bytes_written(reply, size_before);
 
-  const bool has_failed = reply.errors() != errors_before;
-  reporter_.report_call({command.stats_index, has_failed, caller.is_counted_elsewhere, took});
+  const bool has_failed = reply.errors() != errors_before && !caller.is_part;
+  reporter_.report_call(
+      {command.stats_index, has_failed, caller.is_counted_elsewhere, caller.is_unfinished, took});
   if (has_failed) reporter_.report_error(reply.last_error_code());
   if (session != nullptr) {
     ++session->commands_executed;
     if (reply.out().size() >= Replies::kCheckBytes) connections_.replies().check_limit(*session);
   }
   note_latency(spec, spec.has(command::fast) ? "fast-command" : "command", took);
-  if (session != nullptr && session->is_blocked()) {
-    exec_.waiting().note_spent(*session, took);  // slow log and histogram follow when it ends
-  } else {
+  // A node command that blocks its client, such as for a map change, has done its work.
+  if (session != nullptr ? !session->is_blocked() || spec.handler == nullptr
+                         : !caller.is_unfinished) {
     note_duration(caller, command, arguments, took, reply_bytes);
+  } else if (session != nullptr) {
+    exec_.waiting().note_spent(*session, took);  // slow log and histogram follow when it ends
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
   if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown) &&

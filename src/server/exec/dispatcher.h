@@ -132,6 +132,9 @@ class Dispatcher {
 
   // Answers with an error instead of running the command.
   void refuse(const command::Command* command, resp::ReplyWriter& reply, std::string_view error);
+  // The same for a forwarded command. The refusal of a part is counted on the client's node.
+  void refuse_for(const Caller& caller, const command::Command& command, resp::ReplyWriter& reply,
+                  std::string_view error);
 
  private:
   // execute(), without what follows the reply.

@@ -48,7 +48,7 @@ void HeldStats::drop_all() {
 void HeldStats::release() {
   for (const CountedCall& call : calls_) {
     count_call(runtime_, call);
-    record_latency(runtime_, call.command, call.nanoseconds);
+    if (!call.is_unfinished) record_latency(runtime_, call.command, call.nanoseconds);
   }
   for (const std::function<void()>& effect : effects_) effect();
   released_ = mark();

@@ -17,7 +17,8 @@ class Runtime;
 struct CountedCall {
   uint32_t command = 0;  // command::Command::index
   bool has_failed = false;
-  bool is_retry = false;  // of a blocked command, whose first attempt was the call
+  bool is_retry = false;       // or a part: the call itself is counted elsewhere
+  bool is_unfinished = false;  // see Caller
   uint64_t nanoseconds = 0;
 };
 

@@ -63,6 +63,7 @@ Driver::Driver(Runtime& runtime, Connections& connections, Exec& exec, SharedDat
       connections_(connections),
       exec_(exec),
       shared_(shared),
+      recorder_(runtime, exec.dispatcher().reporter()),
       reply_groups_(std::make_unique<ReplyGroups>(runtime.env(), connections.replies())) {}
 
 Driver::~Driver() = default;
@@ -303,11 +304,16 @@ struct Driver::Run {
   TimerId timeout{0};
   TimerId hang_up_check{0};
   uint64_t trace = 0;       // from Tracer::hold()
-  bool has_failed = false;  // an error in its reply is this node's own, not a primary's
+  bool has_failed = false;  // an error in its reply is counted here, not by a primary
   bool awaits_replicas = false;
   bool is_slot_open = true;
   bool is_message = false;
   bool holds_connection = false;
+
+  // --- its record
+  Recording::Kind recorded = Recording::Kind::none;
+  PlanRecorder::Open open = {};
+  uint64_t began_ns = 0;
 
   // --- a split read
   uint32_t round = 0;  // how often it was sent; only the last round's responses count
@@ -315,7 +321,7 @@ struct Driver::Run {
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms,
-                 WriteRank rank) {
+                 WriteRank rank, const Recording& recording) {
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
                                              .levels = session.consistency,
@@ -334,6 +340,7 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
     });
   }
   Step first = run->plan->start(context_of(*run, session));
+  begin_record(*run, session, recording, first);
   const bool holds = run->holds_connection = run->plan->holds_connection();
   if (holds) run->ticket = requests().open(raw(session.id()), {.kind = Work::plan});
   take_step(run, session, std::move(first));
@@ -353,7 +360,34 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
           .stored_partitions = shared_.replication().partitions()};
 }
 
+void Driver::begin_record(Run& run, const Session& session, const Recording& recording,
+                          Step& first) {
+  using Kind = Recording::Kind;
+  if (recording.kind == Kind::split && !std::holds_alternative<step::Reply>(first)) {
+    // The release that reads bundles also reads the mark of a part.
+    if (PlanRecorder::is_whole(*recording.command, first) || session.policy.has_fixed_routes ||
+        !shared_.replication().supports(topology::Feature::bundles)) {
+      return;
+    }
+  }
+  run.recorded = recording.kind;
+  if (run.recorded != Kind::split && run.recorded != Kind::local) return;
+  run.open = recorder_.begin(session, recording);
+  run.began_ns = exec_.dispatcher().clock_ns();
+}
+
+void Driver::end_record(Run& run, const Session& session, const step::Reply& reply) {
+  using Kind = Recording::Kind;
+  if (!reply.ran.empty()) recorder_.record(session, reply.ran);
+  if (run.recorded == Kind::none) return;
+  if (run.recorded == Kind::exec) return recorder_.record_exec(session, reply.ran);
+  run.has_failed = true;  // no primary has counted an error
+  const uint64_t took_ns = run.recorded == Kind::split ? elapsed_ns(run.began_ns) : 0;
+  recorder_.end(session, run.open, took_ns, reply.bytes);
+}
+
 void Driver::take_step(const RunPtr& run, Session& session, Step next) {
+  if (run->recorded == Recording::Kind::split) PlanRecorder::mark_parts(next);
   const uint64_t outer_trace = shared_.tracer().switch_to(run->trace);
   if (auto* const sent = std::get_if<step::Send>(&next)) {
     for (Request& request : sent->requests) {
@@ -379,6 +413,7 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   } else if (const auto* const suspend = std::get_if<step::Suspend>(&next)) {
     *suspend->resume = [this, run] { resume(run, {}); };
   } else if (const auto* const reply = std::get_if<step::Reply>(&next)) {
+    end_record(*run, session, *reply);
     finish(*run, reply->bytes);
   } else {
     next_turn_.push_back(run);

@@ -15,6 +15,7 @@
 #include "base/byte_chain.h"
 #include "base/table_sizes.h"
 #include "server/routing/plan.h"
+#include "server/routing/plan_recorder.h"
 
 namespace quoris::member {
 class Requests;
@@ -39,7 +40,7 @@ class Driver {
   // Starts a plan. `timeout_ms` is for commands that wait for replicas; with 0 they wait until they
   // succeed or the node is isolated. The plan's writes get `rank`.
   void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {},
-           WriteRank rank = WriteRank::plain);
+           WriteRank rank = WriteRank::plain, const Recording& recording = {});
 
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
@@ -81,6 +82,9 @@ class Driver {
   // Returns true if the client routes commands to primaries itself (client mode `slots`).
   [[nodiscard]] bool routes_itself(const Session& session) const;
 
+  // Shows an EXEC that has run in place in MONITOR.
+  void record_exec(const Session& session) { recorder_.record_exec(session); }
+
   void report_tables(TableSizes& tables) const;
 
   // --- the bookkeeping of a request, which Segments and Bundles do for several commands at once
@@ -102,6 +106,8 @@ class Driver {
 
   [[nodiscard]] member::Requests& requests() const;
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
+  void begin_record(Run& run, const Session& session, const Recording& recording, Step& first);
+  void end_record(Run& run, const Session& session, const step::Reply& reply);
   void take_step(const RunPtr& run, Session& session, Step next);
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
   void validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks);
@@ -128,6 +134,7 @@ class Driver {
   Connections& connections_;
   Exec& exec_;
   SharedData& shared_;
+  PlanRecorder recorder_;
   std::unique_ptr<ReplyGroups> reply_groups_;
   std::vector<RunPtr> next_turn_;
   size_t open_writes_ = 0;

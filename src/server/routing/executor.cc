@@ -1,6 +1,7 @@
 #include "server/routing/executor.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -40,11 +41,11 @@ namespace {
 class NotingBlocker final : public command::Blocker {
  public:
   // `words` is read later, and must hold the command's arguments by the time wait() is called.
-  NotingBlocker(RemoteWaits& waits, NodeNumber node, DbIndex db,
+  NotingBlocker(RemoteWaits& waits, NodeNumber node, Caller& caller,
                 const std::vector<std::string_view>& words, BlockingAnswer& answer, bool has_waited)
       : waits_(waits),
         node_(node),
-        db_(db),
+        caller_(caller),
         words_(words),
         answer_(answer),
         has_waited_(has_waited) {}
@@ -52,12 +53,12 @@ class NotingBlocker final : public command::Blocker {
   [[nodiscard]] bool runs_again() const override { return has_waited_; }
 
   void wait(const command::WaitRequest& request) override {
-    answer_.waits = true;
+    answer_.waits = caller_.is_unfinished = true;
     answer_.timeout_ms = request.timeout_ms;
     answer_.type = raw(request.type);
     answer_.keys = awaited_positions(request, words_);
     again_ = WaitAgain::of(request);
-    waits_.note_interest(node_, db_, request.keys);
+    waits_.note_interest(node_, caller_.db, request.keys);
   }
 
   // Returns the BlockingAnswer, followed by the WaitAgain and the PermitAnswer if there are any.
@@ -71,7 +72,7 @@ class NotingBlocker final : public command::Blocker {
  private:
   RemoteWaits& waits_;
   NodeNumber node_;
-  DbIndex db_;
+  Caller& caller_;
   const std::vector<std::string_view>& words_;
   BlockingAnswer& answer_;
   bool has_waited_;
@@ -154,7 +155,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   caller.protocol = request.protocol();
   caller.consistency.write = write_level_;
   caller.no_touch = request.no_touch();
-  caller.is_counted_elsewhere = request.is_part();
+  caller.is_counted_elsewhere = caller.is_part = caller.is_unfinished = request.is_part();
   caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]
@@ -552,7 +553,7 @@ void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller
   RequestMemory& memory = exec_.request_memory();
   if (memory.needs_admission(static_cast<size_t>(request.position() - start)) &&
       !memory.admit_run(caller, *command, arguments_)) [[unlikely]] {
-    return exec_.dispatcher().refuse(command, reply, kNoMemoryForCommand);
+    return exec_.dispatcher().refuse_for(caller, *command, reply, kNoMemoryForCommand);
   }
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
@@ -579,7 +580,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   const uint64_t sender = request.number();
   const NodeNumber requester{static_cast<uint16_t>(sender)};
   const uint64_t awaited = request.number();
-  NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
+  NotingBlocker blocker(shared_.router().waits(), requester, caller, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
   caller.is_counted_elsewhere = awaited != 0;
@@ -599,7 +600,11 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   }
   if (may_run &&
       !is_late_pop(request, caller.db, static_cast<int64_t>(sender >> kPopDeadlineShift))) {
+    auto& lookups = runtime_.stats().keyspace;
+    const std::pair before(lookups.hits, lookups.misses);
     run_command(request, caller, writer);
+    // A standalone node doesn't poll, so a retry that finds nothing is no lookup.
+    if (awaited != 0 && answer.waits) std::tie(lookups.hits, lookups.misses) = before;
   }
   bytes.copy_to(answer.reply);
   reply = blocker.encoded(permit.end(answer));

@@ -159,10 +159,10 @@ void HintedHandoff::write(Session& session, const command::Command& command, Arg
 void HintedHandoff::put(Session& session, const command::Command& command, Arguments arguments,
                         resp::ReplyWriter& reply) {
   member::Requests& requests = replication_.requests();
-  const uint64_t errors = reply.errors();
+  resp::ReplyWriter writer(reply.out(), session.protocol);  // so that an error counts once
   storage_.outbox().begin();
-  run_in(requests.hint_database(session.db), session, command, arguments, reply);
-  if (reply.errors() == errors) {
+  run_in(requests.hint_database(session.db), session, command, arguments, writer);
+  if (writer.errors() == 0) {
     // A write whose expiry time is in the past stores no key, so turn it into a delete hint.
     store::Keyspace& hints = storage_.store().db(requests.hint_database(session.db));
     for (const std::string_view key : keys_in(command, arguments)) {
@@ -258,7 +258,10 @@ void HintedHandoff::read(Session& session, const command::Command& command, Argu
                          resp::ReplyWriter& reply) {
   const std::vector<std::string_view> keys = std::exchange(keys_, {});
   const std::vector<DbIndex> databases = std::exchange(databases_, {});
-  if (keys.size() == 1) return run_in(databases.front(), session, command, arguments, reply);
+  if (keys.size() == 1) {
+    resp::ReplyWriter writer(reply.out(), session.protocol);  // so that an error counts once
+    return run_in(databases.front(), session, command, arguments, writer);
+  }
   std::vector<Response> parts(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
     ByteChain bytes;

@@ -20,6 +20,7 @@
 #include "cluster/topology/client_directory.h"
 #include "cluster/topology/cluster_map.h"
 #include "command/table.h"
+#include "server/connection/transaction.h"
 #include "server/runtime/caller.h"
 #include "server/stats/level_counts.h"
 #include "server/storage/memory_incidents.h"
@@ -71,6 +72,14 @@ struct Response {
 };
 
 using Responses = std::span<const Response>;
+
+// A command that a plan has run itself, so that no node has recorded it yet.
+struct RanCommand {
+  QueuedCommand command;
+  bool has_failed = false;
+  uint64_t nanoseconds = 0;
+  size_t reply_bytes = 0;
+};
 
 namespace step {
 
@@ -124,6 +133,7 @@ struct Suspend {
 
 struct Reply {
   std::string bytes;
+  std::vector<RanCommand> ran = {};
 };
 
 }  // namespace step

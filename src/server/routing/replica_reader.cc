@@ -396,7 +396,9 @@ void ReplicaReader::run(Session& session, const command::Command& command, Argum
   LocalCaller caller(session, keyspaces_.front());
   caller.keeps_expired = true;
   if (is_split_) caller.databases = keyspaces_;
-  parts_.exec.dispatcher().read_for(caller, command, arguments, reply, key);
+  // An error is counted as the command runs. In `reply` it would count again, as the router's.
+  resp::ReplyWriter writer(reply.out(), session.protocol);
+  parts_.exec.dispatcher().read_for(caller, command, arguments, writer, key);
   for (const Key& one : keys_) {
     if (one.entry == nullptr || one.entry->access() == one.access) continue;
     parts_.replication.requests().note_access(one.partition, session.db, one.name,

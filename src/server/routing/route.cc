@@ -65,7 +65,8 @@ bool needs_sequencer(const ConnectionPolicy& policy, KeySpread spread) {
 Route choose_route(const command::Command& command, const ConnectionPolicy& policy,
                    const KeyPlacement& placement, const RouteProbe& probe) {
   if (may_skip_primary(command, policy, placement) && probe.can_skip_primary()) return Route::hint;
-  if (placement.is_cut_off && needs_majority(policy.levels, command.may_change_data())) {
+  if (placement.is_cut_off &&
+      needs_majority(policy.levels, command.may_change_data() || placement.has_writes)) {
     return Route::cut_off;
   }
   if (placement.is_sequenced) return Route::sequencer;
@@ -88,7 +89,8 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
     return Route::blocking;
   }
   if (const auto local = is_local ? local_route(probe) : std::nullopt) return *local;
-  return placement.is_primary ? Route::in_place : Route::primary;
+  if (placement.is_primary) return Route::in_place;
+  return spread == KeySpread::indexed ? Route::split : Route::primary;
 }
 
 std::string_view route_name(Route route) {

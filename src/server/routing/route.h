@@ -1,4 +1,5 @@
-// Route: the way in which a data command reaches its keys, and the function that chooses it.
+// Route: the way in which a data command, a query or an EXEC reaches its keys, and the function
+// that chooses it.
 //
 // The choice is made once. Only `in_place` is an attempt: a command that can't finish at once
 // continues as `primary` or `blocking`. docs/internals/requests.md, "Routes".
@@ -50,6 +51,7 @@ enum class KeySpread : uint8_t {
   patterns,  // the keys share a slot, but the patterns of SORT may leave it
   no_keys,
   malformed,  // the handler will report an error
+  indexed,    // a query in a sharded cluster, which asks all partitions
 };
 
 // Where a command's keys are, and what this node can do for them.
@@ -64,6 +66,7 @@ struct KeyPlacement {
   bool is_oversized = false;    // the command may exceed `transaction-size-limit`
   bool is_interleaved = false;  // see interleaved_reads.h
   bool may_block = false;       // see command_order.h
+  bool has_writes = false;      // of an EXEC; known only if `is_cut_off`
   // It continues work of the sequencer: a transaction's SCAN cursor, or the link's transactions.
   bool is_sequenced = false;
 };

@@ -10,13 +10,13 @@
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
+#include "search/schema/errors.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/search/search_commands.h"
 #include "server/routing/blocking/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
-#include "server/routing/counted_plan.h"
 #include "server/routing/interleaved_reads.h"
 #include "server/routing/messages/message_plan.h"
 #include "server/routing/remote_request.h"
@@ -87,31 +87,23 @@ KeyPlacement locate_keys(const command::Command& command, Router::Arguments argu
 }
 
 // The definitions are in partition 0, and no client is redirected there. Dropping an index may
-// delete documents in all partitions.
+// delete documents in all partitions. A query runs in slices, and so never in place.
 KeyPlacement place_search(const member::Replication& replication, const command::Command& command) {
   const member::Requests& requests = replication.requests();
-  return {.spread = KeySpread::unsharded,
+  const bool is_query = is_index_query(command);
+  return {.spread =
+              is_query && replication.partitions() > 1 ? KeySpread::indexed : KeySpread::unsharded,
           .has_replica = requests.read_role(PartitionIndex{0}) != member::ReadRole::none,
-          .is_primary = requests.is_primary(PartitionIndex{0}),
+          .is_primary = !is_query && requests.is_primary(PartitionIndex{0}),
           .is_cut_off = replication.is_cut_off(),
           .is_sequenced = replication.partitions() > 1 && drops_index(command)};
-}
-
-// Returns true for a query, or an EXEC of queries alone. Lanes don't order their batched reads.
-bool begins_queries(Session& session, const command::Command* command) {
-  if (command == nullptr) return false;
-  if (!session.in_multi()) return is_index_query(*command);
-  const auto is_query = [](const QueuedCommand& one) { return is_index_query(*one.command); };
-  const std::vector<QueuedCommand>& queue = session.transaction()->queue;
-  return command->has(command::runs_queue) && !queue.empty() &&
-         std::ranges::all_of(queue, is_query);
 }
 
 }  // namespace
 
 class Router::Probe final : public RouteProbe {
  public:
-  Probe(Router& router, const InPlaceRunner::Call& call) : router_(router), call_(call) {}
+  Probe(Router& router, const Call& call) : router_(router), call_(call) {}
 
   [[nodiscard]] bool can_skip_primary() const override {
     return router_.hinted_handoff_.prepare(call_.session, call_.command, call_.arguments);
@@ -123,7 +115,7 @@ class Router::Probe final : public RouteProbe {
 
  private:
   Router& router_;
-  InPlaceRunner::Call call_;
+  const Call& call_;
 };
 
 Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
@@ -181,136 +173,66 @@ Routed Router::route_message(Session& session, const command::Command& command,
   return Routed::away;
 }
 
-Routed Router::route(Session& session, const command::Command& command, Arguments arguments,
-                     PlannedKey key, resp::ReplyWriter& reply) {
-  using command::Routing;
-  const command::CommandSpec& spec = *command.spec;
-  ClientFailover& failover = shared_.isolation().client_failover();
-  if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
-    return Routed::away;
-  if (spec.handler == nullptr) {
-    const Routed routed = route_other(session, command, arguments, reply);
-    ReplicaReader::after_other(session, command, routed);
-    return routed;
-  }
-  if (segments().is_growing() && append_to_segment({session, command, arguments, key}))
-    return Routed::away;
-  if (bundles_.append(command, arguments)) return Routed::away;
-  if (spec.routing == Routing::node_local) return Routed::here;
-  if (session.drops_output() && only_replies(command)) [[unlikely]]
-    return Routed::away;
-  if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
-    return Routed::away;
-  if (spec.has(command::swaps_databases) && refuse_swap(session, spec, reply)) {
-    return Routed::away;
-  }
-  if (session.port == ClientPort::slots_replica && is_keyless_write(command)) [[unlikely]] {
-    reply.error(errors::kReadOnlyReplica);
-    return Routed::away;
-  }
-  if (is_limited_before_split(runtime_, session) &&
-      refuse_cross_slot(session, command, arguments, reply))
-    return Routed::away;
-  const Route route = route_data(session, command, arguments, key, reply);
-  if (route == Route::barrier) return Routed::later;
-  ReplicaReader::after_route(session, command, route);
-  note_route(route, session, command, arguments);
-  return Routed::away;
-}
+// --- the steps of route(), inlined because every data command takes them ------------------------
 
-// This shortcut skips choose_route(), so the simulator checks that both agree. Neither a hint nor a
-// local read may overtake the segment, which makes the default probe the right one.
-bool Router::append_to_segment(const InPlaceRunner::Call& call) {
-  if (!in_place_.accepts(call)) return false;
-  Route chosen = Route::in_place;
-  if (FaultPoints::installed != nullptr) [[unlikely]] {
-    const ConnectionPolicy policy = policy_of(call.session, call.command);
-    chosen =
-        choose_route(call.command, policy,
-                     placement_of(call.session, policy, call.command, call.arguments, call.key));
+// These shortcuts skip choose_route(), so the simulator checks that it agrees. Neither a hint nor a
+// local read may overtake the segment or bundle, which makes the default probe the right one.
+[[gnu::always_inline]] inline bool Router::append(const Call& call) {
+  if (segments().is_growing() && in_place_.accepts(call)) {
+    const Route chosen = FaultPoints::installed != nullptr ? expected_route(call) : Route::in_place;
+    if (in_place_.append(call)) {
+      QUORIS_INVARIANT(chosen == Route::in_place);
+      return true;
+    }
   }
-  if (!in_place_.append(call)) return false;
-  QUORIS_INVARIANT(chosen == Route::in_place);
+  if (!bundles_.is_growing() || !bundles_.append(call.command, call.arguments)) return false;
+  if (FaultPoints::installed != nullptr) [[unlikely]] {
+    // A primary may send a bundle to itself.
+    const Route chosen = expected_route(call);
+    QUORIS_INVARIANT(chosen == Route::primary || chosen == Route::in_place);
+  }
   return true;
 }
 
-Routed Router::route_other(Session& session, const command::Command& command, Arguments arguments,
-                           resp::ReplyWriter& reply) {
-  const command::CommandSpec& spec = *command.spec;
-  if (spec.has(command::runs_queue)) return route_exec(session, command, reply);
-  if (spec.has(command::watches) && !session.in_multi()) {
-    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
-    if (!refuse_database(session.db, reply) && !refuse_if_cut_off(session, true, reply)) {
-      driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)));
-    }
-    return Routed::away;
+[[gnu::always_inline]] inline bool Router::refuse(const Call& call, resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
+  if (session.drops_output() && only_replies(command)) [[unlikely]]
+    return true;
+  if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
+    return true;
+  if (command.spec->has(command::swaps_databases) && refuse_swap(session, *command.spec, reply)) {
+    return true;
   }
-  if (is_publish(command)) return route_message(session, command, arguments);
-  if (!spec.has(command::traces)) return Routed::here;
-  // The command inside TRACE can't wait by itself.
-  const bool waits = !session.in_multi() && reader_.look_ahead(session, arguments.subspan(1));
-  return waits ? Routed::later : Routed::wraps;
+  if (session.port == ClientPort::slots_replica && is_keyless_write(command)) [[unlikely]] {
+    reply.error(errors::kReadOnlyReplica);
+    return true;
+  }
+  return is_limited_before_split(runtime_, session) &&
+         refuse_cross_slot(session, command, call.arguments, reply);
 }
 
-Routed Router::route_exec(Session& session, const command::Command& command,
-                          resp::ReplyWriter& reply) {
-  if (!session.in_multi()) return Routed::here;
-  const Transaction& transaction = *session.transaction();
-  if (exec_.tracking().is_on()) [[unlikely]] {
-    transaction.for_each([&](const command::Command& queued, Arguments arguments) {
-      exec_.tracking().note_sent(session, queued, arguments);
-    });
-  }
-  // An aborted transaction, or one without data commands or WATCH, needs no primary: run it here.
-  if (transaction.broken || transaction.outdated) return Routed::here;
-  if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
-  if (!refuse_database(highest_database(runtime_, session), reply) &&
-      !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
-    if (partitions() > 1 && begins_queries(session, &command) &&
-        shared_.search_service().start_queue(session)) {
-      trace_route(Route::split);
-      return Routed::away;
-    }
-    const bool may_span = has_transactions(session);
-    std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
-    if (is_limited_before_split(runtime_, session) &&
-        !transaction_partition(session, topology::kSlots))
-      partition.reset();
-    if (session.link != nullptr && partition && is_exec_sequenced_for_link(session))
-      partition.reset();
-    if (partition && in_place_.run_exec({.session = session, .command = command}, *partition)) {
-      trace_route(Route::in_place);
-      return Routed::away;
-    }
-    const bool may_redirect = may_span && partition && !session.policy.has_fixed_routes;
-    if (partition || may_span) {
-      trace_route(partition ? Route::primary : Route::sequencer);
-      const WriteRank rank = rank_of_queue(session);
-      driver_.run(session,
-                  plan_exec(runtime_, storage_, exec_, session, partition.value_or(sequencer()),
-                            may_redirect),
-                  {}, rank);
-      return Routed::away;
-    }
-    reply.error(errors::kCrossSlot);
-  }
-  session.end_transaction();
-  session.unwatch();
-  return Routed::away;
+[[gnu::always_inline]] inline Router::Choice Router::choose(const Call& call,
+                                                            const RouteProbe& probe) {
+  Choice choice{.policy = policy_of(call.session, call.command)};
+  choice.placement =
+      placement_of(call.session, choice.policy, call.command, call.arguments, call.key);
+  choice.route = choose_route(call.command, choice.policy, choice.placement, probe);
+  return choice;
 }
 
-Route Router::route_data(Session& session, const command::Command& command, Arguments arguments,
-                         PlannedKey key, resp::ReplyWriter& reply) {
-  const ConnectionPolicy policy = policy_of(session, command);
-  const KeyPlacement placement = placement_of(session, policy, command, arguments, key);
-  const PartitionIndex partition = placement.partition;
-  const Route route =
-      choose_route(command, policy, placement, Probe(*this, {session, command, arguments, key}));
-  if (uses_indexes(command) && route != Route::barrier && route != Route::cut_off) [[unlikely]] {
-    if (const auto taken =
-            shared_.search_service().route(route, session, command, arguments, reply))
-      return *taken;
-  }
+Route Router::expected_route(const Call& call) { return choose(call, RouteProbe()).route; }
+
+[[gnu::always_inline]] inline Route Router::run(const Choice& choice, const Call& call,
+                                                resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
+  const Arguments arguments = call.arguments;
+  const PlannedKey key = call.key;
+  const Route route = choice.route;
+  const PartitionIndex partition = choice.placement.partition;
+  if (uses_indexes(command) && run_search(route, call, reply)) [[unlikely]]
+    return route;
   switch (route) {
     case Route::hint:
       hinted_handoff_.run(session, command, arguments, reply);
@@ -327,20 +249,89 @@ Route Router::route_data(Session& session, const command::Command& command, Argu
     case Route::sequencer:
       return send_whole(route, sequencer(), session, command, arguments, key, reply);
     case Route::blocking:
-      block(session, needs_sequencer(policy, placement.spread) ? sequencer() : partition, command,
-            arguments);
+      block(session,
+            needs_sequencer(choice.policy, choice.placement.spread) ? sequencer() : partition,
+            command, arguments);
       break;
     case Route::split:
     case Route::snapshot:
-      scatter(route, session, command, arguments, reply);
+      scatter(route, session, command, arguments);
       break;
     case Route::cut_off:
     case Route::cross_slot:
     case Route::moved:
-      refuse(route, placement, session, command, reply);
+      write_error(route, choice.placement, session, command, reply);
       break;
   }
   return route;
+}
+
+Routed Router::route(Session& session, const command::Command& command, Arguments arguments,
+                     PlannedKey key, resp::ReplyWriter& reply) {
+  ClientFailover& failover = shared_.isolation().client_failover();
+  if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
+    return Routed::away;
+  if (command.spec->handler == nullptr) {
+    const Routed routed = route_other(session, command, arguments, reply);
+    ReplicaReader::after_other(session, command, routed);
+    return routed;
+  }
+  const Call call{session, command, arguments, key};
+  if (append(call)) return Routed::away;
+  if (command.spec->routing == command::Routing::node_local) return Routed::here;
+
+  if (refuse(call, reply)) return Routed::away;
+  const Choice choice = choose(call, Probe(*this, call));
+  const Route route = run(choice, call, reply);
+
+  if (route == Route::barrier) return Routed::later;
+  ReplicaReader::after_route(session, command, route);
+  note_route(route, session, command, arguments);
+  return Routed::away;
+}
+
+bool Router::run_search(Route route, const Call& call, resp::ReplyWriter& reply) {
+  if (route == Route::barrier || route == Route::cut_off) return false;
+  Session& session = call.session;
+  if (!replication_.supports(topology::Feature::search)) {
+    reply.error(search::schema_errors::kOlderMembers);
+    return true;
+  }
+  if (is_index_query(call.command)) {
+    shared_.search_service().start_query(session, call.command, call.arguments,
+                                         route == Route::local_replica);
+    return true;
+  }
+  if (route != Route::sequencer || session.policy.has_fixed_routes ||
+      !drops_all_documents(call.command, call.arguments) ||
+      !replication_.supports(topology::Feature::query_settings)) {
+    return false;
+  }
+  const member::OrderedWork work =
+      request_work(session, sequencer(), call.command, call.arguments, call.key);
+  driver_.run(session,
+              plan_drop(request_of(session, work, call.command, call.arguments), call.arguments),
+              {}, work.order.rank);
+  return true;
+}
+
+Routed Router::route_other(Session& session, const command::Command& command, Arguments arguments,
+                           resp::ReplyWriter& reply) {
+  const command::CommandSpec& spec = *command.spec;
+  if (spec.has(command::runs_queue)) return route_exec(session, command, reply);
+  if (spec.has(command::watches) && !session.in_multi()) {
+    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
+    if (!refuse_database(session.db, reply) && !refuse_if_cut_off(session, true, reply)) {
+      driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)), {},
+                  WriteRank::plain, {Recording::Kind::local, &command, arguments});
+    }
+    return Routed::away;
+  }
+  if (is_publish(command)) return route_message(session, command, arguments);
+  if (!spec.has(command::traces)) return Routed::here;
+  // The command inside TRACE can't wait by itself.
+  const bool waits = !session.in_multi() && reader_.look_ahead(session, arguments.subspan(1));
+  return waits ? Routed::later : Routed::wraps;
 }
 
 void Router::block(Session& session, PartitionIndex partition, const command::Command& command,
@@ -373,10 +364,11 @@ Route Router::send_whole(Route route, PartitionIndex partition, Session& session
   return route == Route::in_place ? Route::primary : route;
 }
 
-void Router::refuse(Route route, const KeyPlacement& placement, const Session& session,
-                    const command::Command& command, resp::ReplyWriter& reply) {
+void Router::write_error(Route route, const KeyPlacement& placement, const Session& session,
+                         const command::Command& command, resp::ReplyWriter& reply) {
   if (route == Route::cut_off) {
-    static_cast<void>(refuse_if_cut_off(session, command.may_change_data(), reply));
+    static_cast<void>(
+        refuse_if_cut_off(session, command.may_change_data() || placement.has_writes, reply));
   } else if (route == Route::moved) {
     reply.error(errors::moved(raw(placement.slot),
                               remote_primary(session, placement.partition).value_or("")));
@@ -465,7 +457,7 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
 }
 
 void Router::scatter(Route route, Session& session, const command::Command& command,
-                     Arguments arguments, resp::ReplyWriter& reply) {
+                     Arguments arguments) {
   const bool is_strict = session.strict_order;
   ScatterOptions options{
       .follows_reads = command.has(command::readonly) && !driver_.may_start(session, Work::command),
@@ -492,13 +484,8 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
   options.tries_sequencer =
       is_keyless_write(command) && !session.policy.has_fixed_routes && has_transactions(session) &&
       shared_.spools().wants_transaction(command.has(command::swaps_databases), arguments);
-  auto plan = plan_scatter(command, arguments, std::move(options), reply);
-  if (plan == nullptr) return;
-  // The release that reads bundles also reads the mark of a part.
-  if (!session.policy.has_fixed_routes && replication_.supports(topology::Feature::bundles)) {
-    plan = count_once(std::move(plan), exec_.dispatcher().reporter(), command, arguments);
-  }
-  driver_.run(session, std::move(plan), {}, rank_of(session, command));
+  driver_.run(session, plan_scatter(command, arguments, std::move(options)), {},
+              rank_of(session, command), {Recording::Kind::split, &command, arguments});
 }
 
 void Router::look_ahead(Session& session, Arguments arguments) {
@@ -546,14 +533,6 @@ bool Router::is_sequenced_for_link(const Session& session, const command::Comman
   const bool is_whole = runtime_.values().atomic_multi_key_commands == AtomicCommands::yes &&
                         arguments.size() > 1 + static_cast<size_t>(command.key_step);
   return is_whole ? link.may_run_whole() : link.joins_transactions();
-}
-
-bool Router::is_exec_sequenced_for_link(Session& session) const {
-  // A command that may use keys without naming them would lock all partitions.
-  const auto is_open_ended = [](const QueuedCommand& one) { return needs_rules(*one.command); };
-  return has_transactions(session) &&
-         std::ranges::none_of(session.transaction()->queue, is_open_ended) &&
-         session.link->joins_transactions();
 }
 
 uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
@@ -673,11 +652,6 @@ void Router::forward(Session& session, const member::OrderedWork& work,
   if (partitions() == 1 && bundles_.begin(session, command, arguments)) return;
   const PartitionIndex partition = work.partition;
   Request request = request_of(session, work, command, arguments);
-  if (uses_indexes(command) && partition == sequencer() && !session.policy.has_fixed_routes &&
-      drops_all_documents(command, arguments) &&
-      replication_.supports(topology::Feature::query_settings)) [[unlikely]] {
-    return driver_.run(session, plan_drop(std::move(request), arguments), {}, work.order.rank);
-  }
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {
       return replication_.requests().has_hint(session.db, arguments[key.position]);

@@ -1,8 +1,8 @@
 // Router: takes a client's command to its data.
 //
-// It gathers the facts about a data command, lets choose_route() (route.h) decide, and takes that
-// route. Later commands of the connection go on meanwhile, as far as the coordinator's order table
-// allows.
+// It refuses what the cluster can't serve, lets choose_route() (route.h) decide, and runs the
+// command on that route. Later commands of the connection go on meanwhile, as far as the
+// coordinator's order table allows.
 #pragma once
 
 #include <cstdint>
@@ -81,9 +81,34 @@ class Router final : public CommandRouter {
 
  private:
   class Probe;
+  using Call = InPlaceRunner::Call;
 
-  // Runs the command as a part of the growing segment. Returns false if it has to be routed.
-  [[nodiscard]] bool append_to_segment(const InPlaceRunner::Call& call);
+  struct Choice {
+    ConnectionPolicy policy = {};
+    KeyPlacement placement = {};
+    Route route = Route::primary;
+  };
+
+  // --- the steps of route()
+  // Adds the command to the growing segment or bundle. Returns false if it has to be routed.
+  [[nodiscard]] bool append(const Call& call);
+  // Returns true if the command is not to run. It has got its error, unless nobody would read that.
+  [[nodiscard]] bool refuse(const Call& call, resp::ReplyWriter& reply);
+  [[nodiscard]] Choice choose(const Call& call, const RouteProbe& probe);
+  // Returns the route of a command that neither a hint nor a local read may serve.
+  [[nodiscard]] Route expected_route(const Call& call);
+  // Returns the route that the command has taken, which differs only if it can't run in place.
+  [[nodiscard]] Route run(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns false if the search command takes its route like any other command.
+  [[nodiscard]] bool run_search(Route route, const Call& call, resp::ReplyWriter& reply);
+
+  // --- the same for EXEC (router_exec.cc)
+  [[nodiscard]] KeyPlacement place_queue(Session& session, const command::Command& command);
+  // Returns false if the transaction has got an error instead.
+  [[nodiscard]] bool run_queue(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns true for a query, or an EXEC of queries alone. Lanes don't order their batched reads.
+  [[nodiscard]] static bool begins_queries(Session& session, const command::Command* command);
+
   // Routes a command that is no data command.
   [[nodiscard]] Routed route_other(Session& session, const command::Command& command,
                                    Arguments arguments, resp::ReplyWriter& reply);
@@ -93,9 +118,6 @@ class Router final : public CommandRouter {
                                      Arguments arguments);
   // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
   [[nodiscard]] bool may_hold_message(const Session& session) const;
-  // Routes a data command, and returns the route that it has taken.
-  [[nodiscard]] Route route_data(Session& session, const command::Command& command,
-                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
   // Runs or sends the command as one request, and returns the route that it has taken.
   [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
                                  const command::Command& command, Arguments arguments,
@@ -103,8 +125,8 @@ class Router final : public CommandRouter {
   void block(Session& session, PartitionIndex partition, const command::Command& command,
              Arguments arguments);
   void trace_route(Route route);
-  void refuse(Route route, const KeyPlacement& placement, const Session& session,
-              const command::Command& command, resp::ReplyWriter& reply);
+  void write_error(Route route, const KeyPlacement& placement, const Session& session,
+                   const command::Command& command, resp::ReplyWriter& reply);
   // Updates the statistics, client-side caching and the trace.
   void note_route(Route route, Session& session, const command::Command& command,
                   Arguments arguments);
@@ -115,8 +137,7 @@ class Router final : public CommandRouter {
                                           PlannedKey key);
   // Returns true if the split read is one of many that alternate with other commands.
   [[nodiscard]] bool is_interleaved(Session& session, KeySpread spread, Arguments keys);
-  void scatter(Route route, Session& session, const command::Command& command, Arguments arguments,
-               resp::ReplyWriter& reply);
+  void scatter(Route route, Session& session, const command::Command& command, Arguments arguments);
   [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
   [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,
                                                  const command::Command& command,

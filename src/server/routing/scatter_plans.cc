@@ -68,6 +68,25 @@ bool saves_requests(const Batch& batch) {
 
 bool is_failed_part(const Response& part) { return part.outcome != member::Outcome::done; }
 
+// Answers a command whose arguments can't be split.
+class BadArgumentsPlan final : public Plan {
+ public:
+  explicit BadArgumentsPlan(std::string_view error) {
+    ByteChain bytes;
+    resp::ReplyWriter(bytes, resp::Protocol::resp2).error(error);
+    bytes.copy_to(reply_);
+  }
+
+  Step start(const PlanContext& /*context*/) override { return step::Reply{reply_}; }
+
+  Step next(const PlanContext& context, Responses /*responses*/) override { return start(context); }
+
+  [[nodiscard]] bool holds_connection() const override { return false; }
+
+ private:
+  std::string reply_;
+};
+
 // Splits a command by key or over all partitions, and merges the replies (CommandSpec::merge).
 class SplitPlan final : public Plan {
  public:
@@ -470,10 +489,9 @@ bool is_batchable(const command::Command& command) {
 }
 
 std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words arguments,
-                                   ScatterOptions options, resp::ReplyWriter& reply) {
-  const auto refuse = [&reply](std::string_view error) {
-    reply.error(error);
-    return nullptr;
+                                   ScatterOptions options) {
+  const auto refuse = [](std::string_view error) {
+    return std::make_unique<BadArgumentsPlan>(error);
   };
   const command::Split split = command.spec->split;
   if (options.tries_sequencer) return std::make_unique<WholeWritePlan>(command, arguments);

@@ -69,10 +69,10 @@ struct ScatterOptions {
   bool tries_sequencer = false;  // a write is split only if it is too large for a transaction
 };
 
-// Plans a command that spans partitions; returns null and writes an error for invalid arguments.
+// Plans a command that spans partitions.
 // REQUIRES: the command has a Split; partitions > 1.
 [[nodiscard]] std::unique_ptr<Plan> plan_scatter(const command::Command& command,
                                                  std::span<const std::string_view> arguments,
-                                                 ScatterOptions options, resp::ReplyWriter& reply);
+                                                 ScatterOptions options);
 
 }  // namespace quoris::server

@@ -154,11 +154,8 @@ class ExecPlan final : public Plan {
 
   Step next(const PlanContext& /*context*/, Responses responses) override {
     Step result = finish(responses);
-    if (std::holds_alternative<step::Reply>(result)) {
-      if (changes_session_) session_.awaits_exec = false;
-      constexpr std::string_view kExec = "EXEC";
-      exec_.dispatcher().reporter().report_to_monitors(session_, {&kExec, 1});
-    }
+    if (changes_session_ && std::holds_alternative<step::Reply>(result))
+      session_.awaits_exec = false;
     return result;
   }
 

@@ -67,8 +67,11 @@ class Caller {
   ScriptReads* script_reads = nullptr;  // if set, it collects the keys that scripts read
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;
-  // The client's node counts the command: this is one of its parts, or a retry of a blocked one.
+  // The call is counted elsewhere: this is a part of a split command, or a retry of a blocked one.
   bool is_counted_elsewhere = false;
+  bool is_part = false;  // of a split command, whose errors the client's node counts too
+  // The command ends later or elsewhere, and enters the histogram and the logs there.
+  bool is_unfinished = false;
   Consistency consistency;
   // The user whose rules hold for what the caller runs. Null: he may do everything. Changed by
   // Rights.

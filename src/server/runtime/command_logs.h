@@ -26,6 +26,9 @@ struct FinishedCommand {
   size_t reply_bytes = 0;
 };
 
+// The size of a request as a RESP array of bulk strings.
+[[nodiscard]] size_t encoded_request_size(std::span<const std::string_view> arguments);
+
 class CommandLogs {
  public:
   // False if the command is certainly below all thresholds.
@@ -48,6 +51,8 @@ class CommandLogs {
     std::span<const std::string_view> shown_arguments;  // without passwords
     int64_t time_us = 0;
     bool is_from_script = false;  // no client has sent it, so it is not a request
+    // If not 0, the arguments come from Slowlog::shortened(), and this is the request's full size.
+    size_t shortened_from = 0;
   };
 
   // Adds the command to each log whose threshold it reaches.

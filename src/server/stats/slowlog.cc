@@ -28,14 +28,16 @@ std::vector<std::string> Slowlog::shortened(std::span<const std::string_view> ar
 }
 
 void Slowlog::note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_us,
-                   std::string client_address, std::string_view client_name, size_t entries_max) {
+                   std::string client_address, std::string_view client_name, size_t entries_max,
+                   bool is_shortened) {
   SlowlogEntry& entry = entries_.emplace_front();
   entry.id = next_id_++;
   entry.time_us = time_us;
   entry.amount = amount;
   entry.client_address = std::move(client_address);
   entry.client_name = shortened(client_name);
-  entry.arguments = shortened(arguments);
+  entry.arguments = is_shortened ? std::vector<std::string>(arguments.begin(), arguments.end())
+                                 : shortened(arguments);
   while (entries_.size() > entries_max) entries_.pop_back();
 }
 

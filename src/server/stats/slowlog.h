@@ -46,7 +46,8 @@ class Slowlog {
       std::span<const std::string_view> arguments);
 
   void note(std::span<const std::string_view> arguments, uint64_t amount, int64_t time_us,
-            std::string client_address, std::string_view client_name, size_t entries_max);
+            std::string client_address, std::string_view client_name, size_t entries_max,
+            bool is_shortened = false);
 
   // Newest first.
   [[nodiscard]] const std::deque<SlowlogEntry>& entries() const { return entries_; }

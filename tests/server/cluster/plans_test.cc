@@ -46,14 +46,8 @@ struct Planning {
 
   void scatter(const std::vector<std::string_view>& words, ReplicaFilter filter = {},
                Batching batching = Batching::never) {
-    ByteChain bytes;
-    resp::ReplyWriter writer(bytes, client.protocol);
-    auto made = plan_scatter(*table().find_request(words), words,
-                             {.filter = std::move(filter), .batching = batching}, writer);
-    if (made != nullptr) return start(std::move(made));
-    step::Reply error;
-    bytes.copy_to(error.bytes);
-    last = error;
+    start(plan_scatter(*table().find_request(words), words,
+                       {.filter = std::move(filter), .batching = batching}));
   }
 
   void answer(const Strings& replies) {
@@ -169,10 +163,8 @@ TEST_CASE_METHOD(Planning, "plans: SCAN asks the partitions that its COUNT needs
   using Counts = std::vector<std::optional<size_t>>;
   const auto asked = [&](const Counts& counts) {
     const std::vector<std::string_view> words{"SCAN", "0"};
-    ByteChain bytes;
-    resp::ReplyWriter writer(bytes, client.protocol);
     const auto count_keys = [counts](PartitionIndex partition) { return counts[raw(partition)]; };
-    start(plan_scatter(*table().find_request(words), words, {.count_keys = count_keys}, writer));
+    start(plan_scatter(*table().find_request(words), words, {.count_keys = count_keys}));
     return requests().size();
   };
   CHECK(asked({500, 500, 500, 500}) == 1);

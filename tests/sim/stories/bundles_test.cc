@@ -90,10 +90,10 @@ TEST_CASE("bundles: later requests stay behind a bundle that expands", "[sim][st
   tell("transactions: requests overtake a redirected script", [] {
     Fixture f;
     f.cluster.with_fault_point_once(server::kBundleExpansionPoint, [&] {
-      f.client.send_pipeline({"INCR x", "GET x", "INCRBYFLOAT x 1", "INCR x", "INCR x"});
+      f.client.send_pipeline({"INCR x", "GET x", "GETSET x 2", "INCR x", "INCR x"});
     });
     f.client.send_pipeline({"INCR x", "INCR x"});
-    return f.client.replies() == "1, 1, 2, 3, 4, 5, 6" && f.info("request_bundles") == 2;
+    return f.client.replies() == "1, 1, 1, 3, 4, 5, 6" && f.info("request_bundles") == 2;
   });
 }
 

@@ -27,7 +27,6 @@ WriteBatcher::WriteBatcher(const command::CommandTable& commands, std::string ad
                            uint32_t partitions)
     : commands_(commands),
       address_(std::move(address)),
-      batchable_(commands),
       writes_max_(std::max(
           kGatheredWritesMin,
           kGatheredWritesPerPartition * std::min<size_t>(partitions, kGatheredBatchesMax))),
@@ -35,7 +34,8 @@ WriteBatcher::WriteBatcher(const command::CommandTable& commands, std::string ad
 
 bool WriteBatcher::add(DbIndex db, Words words) {
   const command::Command* const command = commands_.find_original(words.front());
-  if (command == nullptr || !batchable_.contains(*command) || !command->arity_fits(words.size())) {
+  if (command == nullptr || !command->has(command::link_write) ||
+      !command->arity_fits(words.size())) {
     return false;
   }
   const auto partitions = static_cast<uint32_t>(newest_.size());

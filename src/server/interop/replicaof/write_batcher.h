@@ -18,7 +18,6 @@
 
 #include "command/table.h"
 #include "server/interop/replicaof/parcel.h"
-#include "server/routing/bundles/batchable_writes.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -60,7 +59,6 @@ class WriteBatcher {
 
   const command::CommandTable& commands_;
   std::string address_;
-  BatchableWrites batchable_;
   size_t writes_max_;
   std::vector<Batch> batches_;
   std::vector<size_t> newest_;  // by partition: an index into batches_, or kNone

@@ -328,8 +328,15 @@ void RemoteWaits::forget(SessionId id) {
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
   if (reason == UnblockReason::ready) return reply.raw(waits_.at(id).reply);
-  if (reason != UnblockReason::isolated) return write_unserved(reply, reason);
-  reply.error(router_.cut_off_error(*connections_.clients().find(id)));
+  Session& session = *connections_.clients().find(id);
+  const size_t size_before = reply.out().size();
+  if (reason == UnblockReason::isolated) {
+    reply.error(router_.cut_off_error(session));
+  } else {
+    write_unserved(reply, reason);
+  }
+  exec_.dispatcher().note_wait_ended(session, waits_.at(id).request, 0,
+                                     reply.out().size() - size_before);
 }
 
 // --- permits ------------------------------------------------------------------------------------

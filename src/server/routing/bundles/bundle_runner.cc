@@ -24,7 +24,7 @@ constexpr uint64_t kBundleReplyShare = 256;  // of replication-buffer-limit
 constexpr uint64_t kBundleReplyBytesMax = uint64_t{256} << 10;
 
 bool may_return_data(const command::Command& command, std::span<const std::string_view> arguments) {
-  // Of the BatchableWrites that add data, only SET with the option GET returns any.
+  // Among the bundled writes that add data, only SET with the option GET returns any.
   if (command.has(command::denyoom)) {
     const auto is_get = [](std::string_view word) { return equals_ignoring_case(word, "GET"); };
     return arguments.size() > 3 && std::ranges::any_of(arguments.subspan(3), is_get);

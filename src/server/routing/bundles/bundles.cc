@@ -48,8 +48,7 @@ bool ends_bundle(const command::Command& command) {
 
 // Returns true if the buffered commands are all writes that fit one bundle, or begin with a full
 // one. Any other command behind the bundle could not run in place.
-bool has_run_of_writes(Session& session, const command::CommandTable& table,
-                       const BatchableWrites& writes) {
+bool has_run_of_writes(Session& session, const command::CommandTable& table) {
   const size_t count =
       std::min<size_t>(session.input_end() - session.next_command(), SegmentJournal::kCommandsMax);
   if (count < kLocalBundleWritesMin) return false;
@@ -57,7 +56,7 @@ bool has_run_of_writes(Session& session, const command::CommandTable& table,
   for (size_t i = 0; i < count; ++i) {
     const auto arguments = reader.arguments(reader.commands()[session.progress.executed + i]);
     const command::Command* const one = table.find(arguments.front());
-    if (one == nullptr || !writes.contains(*one) || ends_bundle(*one) ||
+    if (one == nullptr || !one->has(command::bundle_write) || ends_bundle(*one) ||
         !has_one_key_and_is_small(*one, arguments)) {
       return false;
     }
@@ -95,8 +94,7 @@ struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent>
   uint32_t ended_commands = 0;
 };
 
-Bundles::Bundles(const Parts& parts)
-    : parts_(parts), replies_(parts.connections.replies()), writes_(parts.runtime.commands()) {}
+Bundles::Bundles(const Parts& parts) : parts_(parts), replies_(parts.connections.replies()) {}
 
 // --- which commands -----------------------------------------------------------------------------
 
@@ -116,7 +114,7 @@ bool Bundles::is_suitable(const Session& session) const {
 }
 
 bool Bundles::is_suitable(const command::Command& command) const {
-  if (command.may_change_data()) return writes_.contains(command);
+  if (command.may_change_data()) return command.has(command::bundle_write);
   return command.first_key == 1 && command.has(command::readonly) && may_be_segment_entry(command);
 }
 
@@ -137,7 +135,7 @@ bool Bundles::begin(Session& session, const command::Command& command, Arguments
   }
   member::Requests& requests = parts_.shared.replication().requests();
   if (requests.is_primary(PartitionIndex{0}) &&
-      !has_run_of_writes(session, parts_.runtime.commands(), writes_) &&
+      !has_run_of_writes(session, parts_.runtime.commands()) &&
       !requests.is_behind_request(PartitionIndex{0}, raw(session.id()))) {
     return false;
   }
@@ -159,7 +157,7 @@ bool Bundles::keeps_growing(const command::Command* command) {
   return false;
 }
 
-bool Bundles::try_append(const command::Command& command, Arguments arguments) {
+bool Bundles::append(const command::Command& command, Arguments arguments) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "cluster/member/contract/segment.h"
+#include "command/table.h"
 #include "server/connection/replies.h"
-#include "server/routing/bundles/batchable_writes.h"
 #include "server/routing/in_place/journal.h"
 
 namespace quoris::server {
@@ -53,13 +53,14 @@ class Bundles final : private Replies::GrowingSlot {
   // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
   // bundle. Must be called first for each command of a session that has open slots.
   [[nodiscard]] bool continues(const command::Command* command) {
-    return session_ != nullptr && keeps_growing(command);
+    return is_growing() && keeps_growing(command);
   }
 
+  [[nodiscard]] bool is_growing() const { return session_ != nullptr; }
+
   // Adds the command to the growing bundle. Otherwise sends that bundle, and returns false.
-  [[nodiscard]] bool append(const command::Command& command, Arguments arguments) {
-    return session_ != nullptr && try_append(command, arguments);
-  }
+  // REQUIRES: is_growing().
+  [[nodiscard]] bool append(const command::Command& command, Arguments arguments);
 
   [[nodiscard]] const Stats& stats() const { return stats_; }
 
@@ -72,7 +73,6 @@ class Bundles final : private Replies::GrowingSlot {
   [[nodiscard]] bool is_suitable(const command::Command& command) const;
   [[nodiscard]] bool has_suitable_successor(Session& session) const;
   [[nodiscard]] bool keeps_growing(const command::Command* command);
-  [[nodiscard]] bool try_append(const command::Command& command, Arguments arguments);
   void add(const command::Command& command, Arguments arguments);
 
   void on_close() override;
@@ -83,7 +83,6 @@ class Bundles final : private Replies::GrowingSlot {
 
   Parts parts_;
   Replies& replies_;
-  BatchableWrites writes_;
   Stats stats_;
 
   // --- the growing bundle

@@ -156,8 +156,7 @@ bool InPlaceRunner::may_run_queue(Session& session) const {
 
 bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
   Session& session = call.session;
-  const bool may_run =
-      parts_.replication.requests().is_primary(partition) && may_run_queue(session);
+  const bool may_run = may_run_queue(session);
   if (segments_.is_growing() && (!may_run || partition != segments_.partition())) segments_.close();
   if (!may_run) return false;
   const Transaction& transaction = *session.transaction();
@@ -177,8 +176,7 @@ bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
   });
   session.end_transaction();
   session.unwatch();
-  constexpr std::string_view kExec = "EXEC";
-  parts_.exec.dispatcher().reporter().report_to_monitors(session, {&kExec, 1});
+  parts_.driver.record_exec(session);
   return true;
 }
 

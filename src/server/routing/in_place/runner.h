@@ -68,6 +68,7 @@ class InPlaceRunner {
                          resp::ReplyWriter& reply);
 
   // The same for an EXEC whose keys are all in `partition`. Running it ends the transaction.
+  // REQUIRES: this node is the partition's primary.
   [[nodiscard]] bool run_exec(const Call& call, PartitionIndex partition);
 
   [[nodiscard]] const Segments& segments() const { return segments_; }

@@ -543,11 +543,10 @@ Step SearchRun::merge() {
                                               commands_[merged_].command->full_name,
                                               kSearchRefusalReason);
     }
-    report(merged_, writer.errors() > 0, bytes.size());
+    note_ran(merged_, writer.errors() > 0, bytes.size());
     bytes.copy_to(reply_);
   }
-  report_exec();
-  return step::Reply{std::move(reply_)};
+  return step::Reply{std::move(reply_), std::move(ran_)};
 }
 
 Step SearchRun::fail(const PlanContext& context, Responses responses, std::string error) {
@@ -555,31 +554,15 @@ Step SearchRun::fail(const PlanContext& context, Responses responses, std::strin
   driver.count(asked_at(context.levels, false), member::Outcome::refused, 0);
   // The driver counts the error if a request has failed.
   if (std::ranges::none_of(responses, is_unanswered_part)) driver.count_error(error);
-  for (size_t i = 0; i < queries_.size(); ++i) report(i, true, error.size());
-  report_exec();
-  return step::Reply{std::move(error)};
+  for (size_t i = 0; i < commands_.size(); ++i) note_ran(i, true, error.size());
+  return step::Reply{std::move(error), std::move(ran_)};
 }
 
-void SearchRun::report(size_t index, bool has_failed, size_t reply_bytes) {
-  CommandReporter& reporter = node_.exec.dispatcher().reporter();
-  const std::span<const std::string_view> words = queries_[index].words;
-  const uint32_t command = commands_[index].command->index;
-  const uint64_t took_ns = spent_ns_ / queries_.size();
-  reporter.report_call({.command = command, .has_failed = has_failed, .nanoseconds = took_ns});
-  reporter.report_latency(command, took_ns);
-  reporter.report_to_monitors(session_, words);
-  reporter.report_to_logs(
-      {.arguments = words, .microseconds = took_ns / kNsPerUs, .reply_bytes = reply_bytes},
-      {.caller = session_, .shown_arguments = words, .time_us = node_.runtime.now_us()});
-}
-
-void SearchRun::report_exec() {
-  if (!options_.is_exec) return;
-  constexpr std::string_view kExec = "EXEC";
-  CommandReporter& reporter = node_.exec.dispatcher().reporter();
-  reporter.report_call(
-      {.command = node_.runtime.commands().find_original(kExec)->index, .nanoseconds = spent_ns_});
-  reporter.report_to_monitors(session_, {&kExec, 1});
+void SearchRun::note_ran(size_t index, bool has_failed, size_t reply_bytes) {
+  ran_.push_back({.command = std::move(commands_[index]),
+                  .has_failed = has_failed,
+                  .nanoseconds = spent_ns_ / commands_.size(),
+                  .reply_bytes = reply_bytes});
 }
 
 }  // namespace quoris::server

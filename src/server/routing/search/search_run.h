@@ -111,14 +111,14 @@ class SearchRun {
   // --- the reply
   [[nodiscard]] Step merge();
   [[nodiscard]] Step fail(const PlanContext& context, Responses responses, std::string error);
-  void report(size_t index, bool has_failed, size_t reply_bytes);
-  void report_exec();
+  // The query's words are invalid afterwards.
+  void note_ran(size_t index, bool has_failed, size_t reply_bytes);
 
   SearchNode node_;
   CatalogCache& catalogs_;
   JobWaits& waits_;
   Session& session_;
-  const std::vector<QueuedCommand> commands_;
+  std::vector<QueuedCommand> commands_;
   const Options options_;
   uint64_t began_ns_ = 0;
   uint64_t spent_ns_ = 0;  // in slices, on all nodes
@@ -148,6 +148,7 @@ class SearchRun {
   size_t merged_ = 0;
   std::unique_ptr<search::Answer> answer_;
   std::string reply_;
+  std::vector<RanCommand> ran_;
 };
 
 }  // namespace quoris::server

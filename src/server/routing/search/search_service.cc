@@ -5,9 +5,7 @@
 #include <variant>
 
 #include "access/user.h"
-#include "search/schema/errors.h"
 #include "server/connection/session.h"
-#include "server/exec/search/search_commands.h"
 #include "server/routing/search/catalog_cache.h"
 #include "server/routing/search/part_server.h"
 #include "server/routing/search/search_run.h"
@@ -56,7 +54,9 @@ struct SearchService::State {
   void start(const SearchNode& node, Session& session, std::vector<QueuedCommand> commands,
              SearchRun::Options options) {
     runs.emplace_front(node, catalogs, waits, session, std::move(commands), options);
-    node.shared.router().driver().run(session, std::make_unique<SearchPlan>(runs));
+    const Recording recording{options.is_exec ? Recording::Kind::exec : Recording::Kind::none};
+    node.shared.router().driver().run(session, std::make_unique<SearchPlan>(runs), {},
+                                      WriteRank::plain, recording);
   }
 
   CatalogCache catalogs;
@@ -70,38 +70,29 @@ SearchService::SearchService(const SearchNode& node)
 
 SearchService::~SearchService() = default;
 
-std::optional<Route> SearchService::route(Route chosen, Session& session,
-                                          const command::Command& command,
-                                          std::span<const std::string_view> arguments,
-                                          resp::ReplyWriter& reply) {
-  if (!node_.shared.replication().supports(topology::Feature::search)) {
-    reply.error(search::schema_errors::kOlderMembers);
-    return chosen;
-  }
-  if (!is_index_query(command)) return std::nullopt;
-  const bool is_local = chosen == Route::local_replica;
+void SearchService::start_query(Session& session, const command::Command& command,
+                                std::span<const std::string_view> arguments, bool is_local) {
   std::vector<QueuedCommand> commands;
   commands.emplace_back(command, arguments);
   state_->start(node_, session, std::move(commands), {.is_local = is_local});
-  if (is_local) return chosen;
-  return node_.runtime.partitions() == 1 ? Route::primary : Route::split;
 }
 
-bool SearchService::start_queue(Session& session) {
+bool SearchService::may_start_queue(Session& session) const {
   bool may_start = !session.is_watching() && !session.policy.has_fixed_routes &&
                    node_.shared.replication().supports(topology::Feature::search);
-  Transaction& transaction = *session.transaction();
   // The user's rules may have changed since the commands were queued.
-  transaction.for_each([&](const command::Command& command, auto arguments) {
+  session.transaction()->for_each([&](const command::Command& command, auto arguments) {
     may_start = may_start && (session.bound_by == nullptr ||
                               session.bound_by->check(command, arguments).is_allowed());
   });
-  if (!may_start) return false;
-  std::vector<QueuedCommand> commands = std::exchange(transaction.queue, {});
+  return may_start;
+}
+
+void SearchService::start_queue(Session& session) {
+  std::vector<QueuedCommand> commands = std::exchange(session.transaction()->queue, {});
   session.end_transaction();
   session.unwatch();
   state_->start(node_, session, std::move(commands), {.is_exec = true});
-  return true;
 }
 
 void SearchService::serve(NodeNumber origin, std::span<const PartitionIndex> partitions,

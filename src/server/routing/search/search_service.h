@@ -5,15 +5,13 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/ids.h"
 #include "base/table_sizes.h"
-#include "resp/reply_writer.h"
-#include "server/routing/route.h"
+#include "command/table.h"
 
 namespace quoris::member {
 struct Notification;
@@ -43,14 +41,13 @@ class SearchService {
   explicit SearchService(const SearchNode& node);
   ~SearchService();
 
-  // Starts a query, or refuses any search command, and returns the route that it has taken. Returns
-  // nothing if the command is to take the `chosen` route like any other.
-  [[nodiscard]] std::optional<Route> route(Route chosen, Session& session,
-                                           const command::Command& command,
-                                           std::span<const std::string_view> arguments,
-                                           resp::ReplyWriter& reply);
-  // Starts an EXEC of queries alone. Returns false if it needs the sequencer.
-  [[nodiscard]] bool start_queue(Session& session);
+  // `is_local`: the query has taken Route::local_replica.
+  void start_query(Session& session, const command::Command& command,
+                   std::span<const std::string_view> arguments, bool is_local);
+  // Returns false if an EXEC of queries alone needs the sequencer.
+  [[nodiscard]] bool may_start_queue(Session& session) const;
+  // REQUIRES: may_start_queue().
+  void start_queue(Session& session);
 
   // Answers a SearchPartRequest. REQUIRES: this node serves the partitions as their primary.
   void serve(NodeNumber origin, std::span<const PartitionIndex> partitions,

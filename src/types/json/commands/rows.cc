@@ -124,7 +124,8 @@ constexpr auto kDebugSubcommands = std::array{
 };
 
 constexpr auto kRows = std::array{
-    spec_of({"JSON.SET", -4, kGrows, kSet, &handle_set, "Sets the JSON values at a path."}),
+    spec_of({"JSON.SET", -4, kGrows | command::bundle_write, kSet, &handle_set,
+             "Sets the JSON values at a path."}),
     spec_of(
         {"JSON.GET", -2, kReads, kGet, &handle_get, "Returns the values at paths as JSON text."}),
     split_by_key(
