@@ -1,6 +1,7 @@
 #include "server/routing/executor.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -20,13 +21,13 @@
 #include "server/exec/search/search_commands.h"
 #include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
+#include "server/routing/blocking/request_permit.h"
 #include "server/routing/inline_scripts.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
-#include "server/routing/turns/request_turn.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
@@ -40,11 +41,11 @@ namespace {
 class NotingBlocker final : public command::Blocker {
  public:
   // `words` is read later, and must hold the command's arguments by the time wait() is called.
-  NotingBlocker(RemoteWaits& waits, NodeNumber node, DbIndex db,
+  NotingBlocker(RemoteWaits& waits, NodeNumber node, Caller& caller,
                 const std::vector<std::string_view>& words, BlockingAnswer& answer, bool has_waited)
       : waits_(waits),
         node_(node),
-        db_(db),
+        caller_(caller),
         words_(words),
         answer_(answer),
         has_waited_(has_waited) {}
@@ -52,26 +53,26 @@ class NotingBlocker final : public command::Blocker {
   [[nodiscard]] bool runs_again() const override { return has_waited_; }
 
   void wait(const command::WaitRequest& request) override {
-    answer_.waits = true;
+    answer_.waits = caller_.is_unfinished = true;
     answer_.timeout_ms = request.timeout_ms;
     answer_.type = raw(request.type);
     answer_.keys = awaited_positions(request, words_);
     again_ = WaitAgain::of(request);
-    waits_.note_interest(node_, db_, request.keys);
+    waits_.note_interest(node_, caller_.db, request.keys);
   }
 
-  // Returns the BlockingAnswer, followed by the WaitAgain and the TurnAnswer if there are any.
-  [[nodiscard]] std::string encoded(const std::optional<TurnAnswer>& turn) const {
+  // Returns the BlockingAnswer, followed by the WaitAgain and the PermitAnswer if there are any.
+  [[nodiscard]] std::string encoded(const std::optional<PermitAnswer>& permit) const {
     std::string bytes = encode_fields(answer_);
-    if (again_.is_set() || turn) append_fields(bytes, again_);
-    if (turn) append_fields(bytes, *turn);
+    if (again_.is_set() || permit) append_fields(bytes, again_);
+    if (permit) append_fields(bytes, *permit);
     return bytes;
   }
 
  private:
   RemoteWaits& waits_;
   NodeNumber node_;
-  DbIndex db_;
+  Caller& caller_;
   const std::vector<std::string_view>& words_;
   BlockingAnswer& answer_;
   bool has_waited_;
@@ -154,7 +155,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   caller.protocol = request.protocol();
   caller.consistency.write = write_level_;
   caller.no_touch = request.no_touch();
-  caller.is_counted_elsewhere = request.is_part();
+  caller.is_counted_elsewhere = caller.is_part = caller.is_unfinished = request.is_part();
   caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]
@@ -552,7 +553,7 @@ void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller
   RequestMemory& memory = exec_.request_memory();
   if (memory.needs_admission(static_cast<size_t>(request.position() - start)) &&
       !memory.admit_run(caller, *command, arguments_)) [[unlikely]] {
-    return exec_.dispatcher().refuse(command, reply, kNoMemoryForCommand);
+    return exec_.dispatcher().refuse_for(caller, *command, reply, kNoMemoryForCommand);
   }
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
@@ -579,16 +580,16 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   const uint64_t sender = request.number();
   const NodeNumber requester{static_cast<uint16_t>(sender)};
   const uint64_t awaited = request.number();
-  NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
+  NotingBlocker blocker(shared_.router().waits(), requester, caller, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
   caller.is_counted_elsewhere = awaited != 0;
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   const std::string_view key = awaited != 0 ? request.word() : std::string_view();
-  RequestTurn turn(shared_.router().waits().arbiter(), runtime_.commands(), request, requester,
-                   awaited != 0);
-  bool may_run = turn.begin(caller.db);
+  RequestPermit permit(shared_.router().waits().arbiter(), runtime_.commands(), request, requester,
+                       awaited != 0);
+  bool may_run = permit.begin(caller.db);
   if (awaited != 0) {
     // The client stays blocked unless the key holds the awaited type. Stream reads always rerun.
     arguments_.clear();
@@ -599,10 +600,14 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   }
   if (may_run &&
       !is_late_pop(request, caller.db, static_cast<int64_t>(sender >> kPopDeadlineShift))) {
+    auto& lookups = runtime_.stats().keyspace;
+    const std::pair before(lookups.hits, lookups.misses);
     run_command(request, caller, writer);
+    // A standalone node doesn't poll, so a retry that finds nothing is no lookup.
+    if (awaited != 0 && answer.waits) std::tie(lookups.hits, lookups.misses) = before;
   }
   bytes.copy_to(answer.reply);
-  reply = blocker.encoded(turn.end(answer));
+  reply = blocker.encoded(permit.end(answer));
 }
 
 void Executor::read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched) {

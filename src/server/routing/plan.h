@@ -20,6 +20,7 @@
 #include "cluster/topology/client_directory.h"
 #include "cluster/topology/cluster_map.h"
 #include "command/table.h"
+#include "server/connection/transaction.h"
 #include "server/runtime/caller.h"
 #include "server/stats/level_counts.h"
 #include "server/storage/memory_incidents.h"
@@ -72,6 +73,14 @@ struct Response {
 
 using Responses = std::span<const Response>;
 
+// A command that a plan has run itself, so that no node has recorded it yet.
+struct RanCommand {
+  QueuedCommand command;
+  bool has_failed = false;
+  uint64_t nanoseconds = 0;
+  size_t reply_bytes = 0;
+};
+
 namespace step {
 
 // Sends requests. The plan gets all responses at once, in the order of the requests.
@@ -94,8 +103,8 @@ struct SendSplitRead {
 // the client hangs up before it is answered, because nobody would receive the element.
 struct SendPop {
   Request request;
-  // If set, the request runs at once on this node if it can, and the flag says whether it has.
-  bool* has_run = nullptr;
+  // If set, the request runs at once on this node if it can, and this is called when it has.
+  std::function<void()> on_run = {};
 };
 
 // The plan has blocked its client (Clients::block()), so the reply no longer goes to the command's
@@ -124,6 +133,7 @@ struct Suspend {
 
 struct Reply {
   std::string bytes;
+  std::vector<RanCommand> ran = {};
 };
 
 }  // namespace step

@@ -1,0 +1,132 @@
+#include "server/routing/messages/notifier.h"
+
+#include "base/field_codec.h"
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "server/exec/exec.h"
+#include "server/routing/fsync_reports.h"
+#include "server/routing/search/search_service.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+using member::Notification;
+
+namespace {
+
+DbIndex filled_database(const Notification& notification) {
+  return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
+}
+
+// With a subject, it reports that member's level. Without one, it is the query of STATUS DISKS.
+void on_disk_notification(Storage& storage, ClusterObserver& observer,
+                          const Notification& notification) {
+  const bool is_query = notification.subject.empty();
+  if (is_query) return observer.on_cluster_wide(notification);
+  storage.durability().space().receive(notification);
+}
+
+void answer_kill_reruns(Runtime& runtime, SharedData& shared, const Notification& question) {
+  shared.node_queries().answer(question,
+                               encode_fields(runtime.cluster()->number()) +
+                                   encode_fields(shared.replication().requests().kill_reruns()));
+}
+
+void on_pubsub_notification(PubSub& pubsub, const Notification& notification) {
+  const std::string_view channel = notification.subject;
+  if (notification.kind == Notification::Kind::message) {
+    pubsub.deliver(channel, notification.text);
+  } else if (notification.kind == Notification::Kind::shard_message) {
+    pubsub.deliver_to_shard(channel, notification.text);
+  } else {
+    pubsub.disconnect_subscribers(notification.text.empty() ? std::optional(channel)
+                                                            : std::nullopt);
+  }
+}
+
+}  // namespace
+
+void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
+  const std::string text = database == DbIndex{0} ? "" : std::to_string(raw(database));
+  replication_.notify(
+      node, {.kind = Notification::Kind::filled, .subject = std::string(key), .text = text});
+}
+
+void Notifier::receive(ClusterObserver& observer) {
+  for (const Notification& notification : replication_.take_notifications()) {
+    switch (notification.kind) {
+      case Notification::Kind::message:
+      case Notification::Kind::shard_message:
+      case Notification::Kind::messages_lost:
+        on_pubsub_notification(exec_.pubsub(), notification);
+        break;
+      case Notification::Kind::filled:
+        shared_.router().waits().wake(filled_database(notification), notification.subject);
+        break;
+      case Notification::Kind::turn_report:
+      case Notification::Kind::turn_offer:
+        shared_.router().waits().receive(notification);
+        break;
+      case Notification::Kind::search_job:
+        shared_.search_service().receive(notification);
+        break;
+      case Notification::Kind::question:
+      case Notification::Kind::question_in_database:
+        observer.on_explain(notification);
+        break;
+      case Notification::Kind::report:
+        shared_.node_queries().on_answer(notification);
+        break;
+      case Notification::Kind::hot_keys:
+        observer.on_hot_keys(notification);
+        break;
+      case Notification::Kind::backlog_read:
+      case Notification::Kind::barrier:
+      case Notification::Kind::slowlog:
+      case Notification::Kind::monitor:
+      case Notification::Kind::monitor_line:
+      case Notification::Kind::followers:
+      case Notification::Kind::keyspace:
+      case Notification::Kind::client_action:
+      case Notification::Kind::link_status:
+      case Notification::Kind::link_hold:
+      case Notification::Kind::dismissal:
+        observer.on_cluster_wide(notification);
+        break;
+      case Notification::Kind::disk_level:
+        on_disk_notification(storage_, observer, notification);
+        break;
+      case Notification::Kind::fsync:
+        answer_fsync(runtime_, storage_, shared_, notification);
+        break;
+      case Notification::Kind::kill_reruns:
+        answer_kill_reruns(runtime_, shared_, notification);
+        break;
+      case Notification::Kind::subscriptions:
+      case Notification::Kind::subscriptions_sync:
+        shared_.subscribers().receive(notification);
+        break;
+      case Notification::Kind::filter_lease:
+        shared_.message_filter().receive(notification);
+        break;
+      case Notification::Kind::scripts:
+      case Notification::Kind::scripts_sync:
+        shared_.scripts().receive(notification);
+        break;
+      case Notification::Kind::ordered_message:
+      case Notification::Kind::message_clock:
+      case Notification::Kind::messages_skipped:
+      case Notification::Kind::message_tally:
+        break;  // Replication has handled them
+      case Notification::Kind::traced:
+        shared_.tracer().on_report(notification.text);
+        break;
+    }
+  }
+}
+
+}  // namespace quoris::server
