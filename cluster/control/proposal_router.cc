@@ -24,7 +24,11 @@ void ProposalRouter::send_due(raft::Raft& raft) {
   const uint64_t now = context_.now_us();
   for (const Propose& proposal : proposals_.take_due(now, context_.options.proposal_retry_us)) {
     if (raft.is_leader()) {
-      if (append(context_.self.number, proposal, raft)) proposals_.note_asked(proposal.request);
+      if (append(context_.self.number, proposal, raft)) {
+        proposals_.note_asked(proposal.request);
+      } else {
+        take_answer({.request = proposal.request});
+      }
     } else if (raft.leader() != raft::kNobody) {
       proposals_.note_asked(proposal.request);
       peers_.send(raft.leader(), proposal);

@@ -46,7 +46,10 @@ void Proposals::on_answer(const ProposeAnswer& answer, LogIndex applied, uint64_
   if (found == pending_.end() || found->second.awaited != LogIndex{0}) return;
   Pending& pending = found->second;
   if (answer.index == LogIndex{0}) {
-    pending.send_at_us = now_us + retry_us / 4;
+    // The leader is new, or has yet to apply an entry. That mostly ends within an fsync, and the
+    // clients of a partition that is being transferred wait meanwhile.
+    constexpr uint64_t kBusyRetriesPerInterval = 16;
+    pending.send_at_us = now_us + retry_us / kBusyRetriesPerInterval;
     return;
   }
   pending.awaited = answer.index;
