@@ -318,7 +318,7 @@ void Partition::on(NodeNumber from, PositionReport& message) {
   if (leadership_ == nullptr || !is_valid(message.state)) return;
   const bool had = !predecessors_.empty();
   std::erase_if(predecessors_, [&](const Predecessor& one) { return one.primary.node == from; });
-  if (had && predecessors_until_us() == 0) leadership_->on_predecessors_gone();
+  if (had) leadership_->shorten_wait(predecessors_until_us());
   leadership_->on_position_report(from, message);
 }
 

@@ -110,8 +110,9 @@ void Leadership::on_fetched() {
   advance();
 }
 
-void Leadership::on_predecessors_gone() {
-  wait_until_us_ = 0;
+void Leadership::shorten_wait(uint64_t until_us) {
+  if (until_us >= wait_until_us_) return;
+  wait_until_us_ = until_us;
   if (has_begun_) advance();
 }
 

@@ -84,8 +84,8 @@ class Leadership {
   void on_acknowledged(NodeNumber from, uint64_t count);
   // Called when the takeover has copied the most up-to-date replica to this node.
   void on_fetched();
-  // Called when every earlier primary has reported its position or can no longer serve requests.
-  void on_predecessors_gone();
+  // Called when an earlier primary has reported. The leases of the others end at `until_us`.
+  void shorten_wait(uint64_t until_us);
   void on_restart(NodeNumber node);
   void hand_over(NodeNumber to);
 
