@@ -10,6 +10,7 @@
 
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "server/admin/monitoring/readiness.h"
 #include "sim/clients/asker.h"
 #include "sim/world.h"
 
@@ -84,14 +85,17 @@ class Counter {
 
 class Trio {
  public:
-  explicit Trio(uint64_t seed)
+  explicit Trio(uint64_t seed, uint16_t partitions = 32)
       : world({.seed = seed,
                .nodes = kNodes,
                .is_cluster = true,
                .shares_data = true,
-               .settings = {{"protected-mode", "no"}, {"save", ""}}}) {
+               .settings = {{"protected-mode", "no"}, {"save", ""}},
+               .partitions = partitions}) {
     world.start();
-    until([&] { return leads(0) > 0 && leads(1) > 0 && leads(2) > 0; }, "each node leads some");
+    for (size_t i = 0; i < kNodes; ++i) {
+      until([&] { return is_ready(i) && (partitions == 1 || leads(i) > 0); }, "it has its share");
+    }
     for (size_t i = 0; i < 2 * kNodes; ++i) {
       counters.push_back(std::make_unique<Counter>(world, i));
       counters.back()->begin();
@@ -115,6 +119,20 @@ class Trio {
       REQUIRE(world.now_us() < end_us);
       run(10 * kUsPerMs);
     }
+  }
+
+  bool is_ready(size_t index) {
+    Machine& machine = world.machine(index);
+    return machine.is_serving() && server::why_not_ready(machine.node()->modules()).empty();
+  }
+
+  // As fast as a platform can: the process starts at once, and this returns once it is ready.
+  void restart(size_t index) {
+    Machine& machine = world.machine(index);
+    machine.stop_cleanly();
+    until([&] { return machine.state() == Machine::State::idle; }, "it ends");
+    machine.start();
+    until([&] { return is_ready(index); }, "it is ready");
   }
 
   // Partitions, by the map of a node that serves.
@@ -165,8 +183,7 @@ class Trio {
 }  // namespace
 
 TEST_CASE("ends: nodes restart one after the other, and no client gets an error", "[sim]") {
-  // With about one seed in five, a stopping node's own clients wait 250 ms, which fails the bound.
-  Trio trio(GENERATE(1, 3));
+  Trio trio(GENERATE(1, 2));
   for (size_t machine = 0; machine < kNodes; ++machine) {
     const uint64_t lives = trio.world.machine(machine).lives();
     trio.world.machine(machine).stop_cleanly();
@@ -176,6 +193,37 @@ TEST_CASE("ends: nodes restart one after the other, and no client gets an error"
   }
   CHECK(trio.longest_us() < kFailoverUs / 5);
   trio.check_counts();
+}
+
+// A node that has just started doesn't know the earlier primaries, and waits out their leases. That
+// wait began with its start, and must not begin again with the transfer.
+TEST_CASE("ends: a node takes over quickly just after its start", "[sim]") {
+  Trio trio(1, 1);
+  for (size_t machine = 0; machine < kNodes; ++machine) trio.restart(machine);
+  CHECK(trio.longest_us() < kFailoverUs * 3 / 5);
+  trio.check_counts();
+}
+
+TEST_CASE("ends: a blocked client of another node is woken at once by a new primary", "[sim]") {
+  Trio trio(5, GENERATE(uint16_t{1}, uint16_t{32}));
+  constexpr size_t kQueues = 8;
+  size_t stopped = 0;
+  while (trio.leads(stopped) == 0) ++stopped;
+  const auto other = [&](size_t i) { return (stopped + 1 + i % 2) % kNodes; };
+  std::vector<std::unique_ptr<Asker>> workers;
+  std::string pushes;
+  for (size_t i = 0; i < kQueues; ++i) {
+    workers.push_back(std::make_unique<Asker>(trio.world, fmt::format("10.9.3.{}", i + 1)));
+    workers.back()->ask(other(i), fmt::format("BLPOP q{} 0", i));
+    pushes += fmt::format("RPUSH q{} job\r\n", i);
+  }
+  trio.run(50 * kUsPerMs);
+  trio.world.machine(stopped).stop_cleanly();
+  trio.until([&] { return trio.leads(stopped) == 0; }, "others lead all");
+  Asker producer(trio.world, "10.9.2.3");
+  producer.ask(other(0), pushes + "PING");
+  trio.run(100 * kUsPerMs);
+  for (const auto& worker : workers) CHECK(worker->received.ends_with("job\r\n"));
 }
 
 TEST_CASE("ends: others take over from a node whose disk fails, until it is well", "[sim]") {

@@ -106,6 +106,26 @@ void RemoteWaits::on_fork() {
   for (const auto& [id, wait] : waits_.all()) waits_.at(id).partition = partition_of(wait);
 }
 
+void RemoteWaits::follow_primaries() {
+  const topology::ClusterMap& map = runtime_.cluster()->map();
+  if (std::exchange(map_version_, map.version) == map.version) return;
+  // After a fork, resume() polls all keys.
+  const bool is_comparable =
+      epochs_.size() == map.partitions.size() && epochs_.size() == runtime_.partitions();
+  epochs_.resize(map.partitions.size());
+  std::vector<bool> is_new(epochs_.size());
+  for (size_t i = 0; i < epochs_.size(); ++i) {
+    is_new[i] = std::exchange(epochs_[i], map.partitions[i].epoch) != map.partitions[i].epoch;
+  }
+  if (!is_comparable || std::ranges::count(is_new, true) == 0) return;
+  if (QUORIS_PLANTED("server: a blocked client relies on notifications")) return;
+  // An attempt that is in flight may have registered at the old primary.
+  woken_tickets_.fill(last_ticket_);
+  std::erase_if(watched_,
+                [&](const WaitKey& key) { return is_new[raw(runtime_.database_of(key.name))]; });
+  poll(false, is_new);
+}
+
 PartitionIndex RemoteWaits::partition_of(const Wait& wait) const {
   const std::optional<Slot> slot = only_slot_of(*wait.request.command, wait.arguments());
   return slot ? topology::partition_of(*slot, runtime_.partitions())
@@ -140,9 +160,10 @@ void RemoteWaits::schedule_poll(bool claims_only) {
 
 // Polls all awaited keys. Only a command can detect the new entries of a stream, so there all
 // clients in XREAD retry, all stalled consumers, and the first other consumer of each queue.
-void RemoteWaits::poll(bool claims_only) {
+void RemoteWaits::poll(bool claims_only, const std::vector<bool>& only) {
   std::map<uint64_t, SessionId> polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
+    if (!only.empty() && !only[raw(runtime_.database_of(key.name))]) continue;
     if (serves_in_place()) {
       if (!claims_only || key.type == store::Type::stream) mark_ready({key.db, key.name, key.type});
       continue;

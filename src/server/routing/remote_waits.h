@@ -80,6 +80,10 @@ class RemoteWaits final : public store::KeyWaiters {
   // Routes the blocked commands anew. Call resume() afterwards.
   void on_fork();
 
+  // Polls the keys of partitions that have begun a new epoch, because their new primaries don't
+  // know who waits. Called in each turn.
+  void follow_primaries();
+
   [[nodiscard]] BlockingKeys blocking_keys() const { return waits_.blocking_keys(); }
 
   // --- turns ------------------------------------------------------------------------------------
@@ -197,7 +201,8 @@ class RemoteWaits final : public store::KeyWaiters {
   void forget(SessionId id);
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void schedule_poll(bool claims_only);
-  void poll(bool claims_only);
+  // `only` selects partitions by their index. If it is empty, all are polled.
+  void poll(bool claims_only, const std::vector<bool>& only = {});
   void poll_before_timeout(SessionId id);
   // As WaitIndex::next(). If a group is named, skips the clients outside it.
   [[nodiscard]] std::optional<KeyWaiter> next_waiter(WaitKeyView key, const std::string& group,
@@ -219,6 +224,8 @@ class RemoteWaits final : public store::KeyWaiters {
   // Keys that were polled after their last notification, so their next element will be reported.
   std::set<WaitKey, WaitKeyOrder> watched_;
   WorkerPools pools_;
+  LogIndex map_version_{0};
+  std::vector<Epoch> epochs_;  // of the partitions, in that version of the map
   uint64_t last_ticket_ = 0;
   bool is_serving_ = false;   // serve_key() is running
   int64_t pop_delay_ms_ = 0;  // how long the late pops of the last seconds have taken

@@ -97,6 +97,7 @@ void SharedData::receive(ClusterObserver& observer) {
   replication_.receive();
   replica_memory_.note_applied();
   split_progress_.begin_turn();
+  router_.waits().follow_primaries();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
   if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();
   if (storage_.store().has_needed(store::DataFormat::modules)) cluster_.note_module_types();
