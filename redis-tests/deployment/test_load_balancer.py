@@ -46,8 +46,10 @@ class OneNode(unittest.TestCase):
         self.start("--shutdown-drain-time", "600000")
         for word in ("ABORT", "NOW"):
             wait_until(lambda: is_ready(self.port), "it is ready")
+            self.assertEqual(get(self.port, "/health/ready?drain=404")[0], 200)
             self.server.process.terminate()
             wait_until(lambda: get(self.port, "/health/ready")[0] == 503, "it is not ready")
+            self.assertEqual(get(self.port, "/health/ready?drain=404")[0], 404)
             with self.server.client() as client:
                 self.assertEqual(client.raw("SET", "key", word), b"+OK\r\n")
                 with contextlib.suppress(Closed):

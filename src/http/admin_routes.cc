@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/json_writer.h"
+#include "http/encodings.h"
 #include "http/page.h"
 #include "http/routes.h"
 #include "http/values.h"
@@ -105,7 +106,14 @@ Outcome show_page(Call& /*call*/) {
 
 Outcome tell_live(Call& call) { return health(call.not_live); }
 
-Outcome tell_ready(Call& call) { return health(call.unready); }
+// HAProxy takes only 404 to mean "send no new clients, but keep the present ones".
+Outcome tell_ready(Call& call) {
+  Response response = health(call.unready);
+  if (response.status != 200 && call.is_stopping && query_parameter(call.query, "drain") == "404") {
+    response.status = 404;
+  }
+  return response;
+}
 
 Outcome tell_ok_to_stop(Call& call) { return health(call.stop_obstacle); }
 

@@ -193,7 +193,10 @@ void Connection::run_request() {
     return;
   Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
   if (found_.route->begin == &tell_live) call.not_live = port_.probe_liveness();
-  if (found_.route->begin == &tell_ready) call.unready = port_.probe_readiness();
+  if (found_.route->begin == &tell_ready) {
+    call.unready = port_.probe_readiness();
+    call.is_stopping = port_.facts().is_stopping;
+  }
   if (found_.route->begin == &tell_ok_to_stop) call.stop_obstacle = port_.probe_stop();
   follow(found_.route->begin(call));
 }

@@ -81,6 +81,7 @@ struct Call {
   std::string not_live{};
   std::string unready{};
   std::string stop_obstacle{};
+  bool is_stopping = false;
 };
 
 }  // namespace quoris::http

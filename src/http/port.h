@@ -32,6 +32,7 @@ class Port final : public StreamAcceptor, public TurnHandler {
   struct Facts {
     uint64_t body_max = 0;      // the longest value that the node takes
     bool is_protected = false;  // protected mode: strangers are let in from this machine only
+    bool is_stopping = false;   // also during the drain
   };
 
   // All of it outlives this.

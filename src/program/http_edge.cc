@@ -48,7 +48,8 @@ void HttpEdge::serve_while_busy() {
 http::Port::Facts HttpEdge::facts_of(server::Node& node) {
   return {.body_max = node.storage().data_settings().proto_max_bulk_len,
           .is_protected =
-              node.runtime().values().protected_mode && node.exec().rights().needs_no_password()};
+              node.runtime().values().protected_mode && node.exec().rights().needs_no_password(),
+          .is_stopping = node.runtime().drain().is_active() || node.runtime().is_stopping()};
 }
 
 }  // namespace quoris::program
