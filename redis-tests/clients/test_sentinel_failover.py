@@ -1,24 +1,18 @@
 """Programs that check a node's role follow a failover: HAProxy, ioredis and redis-rb."""
 
 import os
-import pathlib
-import re
-import shutil
-import subprocess
 import unittest
 
 from support.applications import PROGRAMS
 from support.applications.installed import works
 from support.applications.job_places import JobTest
 from support.cluster import ClusterTest
+from support.fixtures.haproxy import HAPROXY, NO_HAPROXY, manuals_configuration, start_haproxy
 from support.fixtures.sentinel_port import start_with_sentinels
 from support.following import PATIENCE_S
-from support.harness import PEERS, ROOT, quoris_is_oracle
+from support.harness import quoris_is_oracle
 from support.node_packages import install, script_command, script_environment
-from support.ports import free_port
 from support.resp import Client, Closed
-
-HAPROXY = shutil.which("haproxy", path=os.pathsep.join([PEERS, os.environ["PATH"], "/usr/sbin"]))
 
 
 def setUpModule():
@@ -48,22 +42,14 @@ class ReplicaReaders(ClusterTest, JobTest):
                      os.environ)
 
 
-@unittest.skipUnless(HAPROXY, "no haproxy: run scripts/peers haproxy")
+@unittest.skipUnless(HAPROXY, NO_HAPROXY)
 class BehindHaproxy(ClusterTest):
-    """Runs the configuration in docs/clients.md."""
+    """Runs the configurations in docs/clients.md, with faster checks."""
 
-    def start_proxy(self, cluster):
-        self.port = free_port()
-        page = pathlib.Path(ROOT, "docs/clients.md").read_text(encoding="utf-8")
-        (config,) = re.findall(r"```haproxy\n(.*?)```", page, re.DOTALL)
-        for number, node in enumerate(cluster.nodes, 1):
-            config = config.replace(f"10.0.0.{number}:6379", node.address)
-        config = config.replace("bind :6379", f"bind 127.0.0.1:{self.port}")
-        self.assertNotIn(":6379", config)
-        path = pathlib.Path(cluster.nodes[0].folder, "haproxy.cfg")
-        path.write_text(config.replace("inter 1s", "inter 200ms"))
-        proxy = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-n", "100", "-f", path]))
-        self.addCleanup(proxy.kill)
+    def start_proxy(self, cluster, checks_role=True):
+        configuration = manuals_configuration(checks_role).replace("inter 1s", "inter 200ms")
+        self.port = start_haproxy(self.addCleanup, cluster.nodes,
+                                  configuration.replace("timeout check 2s", "timeout check 500ms"))
 
     def write_through_proxy(self):
         """Returns the port of the node that took a write, or None."""
@@ -77,6 +63,21 @@ class BehindHaproxy(ClusterTest):
     def await_backends(self, cluster, *nodes):
         cluster.wait(lambda: {self.write_through_proxy() for _ in range(6)}
                      == {node.port for node in nodes}, "HAProxy uses the nodes", PATIENCE_S, 0.1)
+
+    def test_it_keeps_the_clients_of_a_draining_node_but_not_of_a_frozen_one(self):
+        cluster = start_with_sentinels(self.addCleanup, "--shutdown-drain-time", "600000",
+                                       has_http=True)
+        self.start_proxy(cluster, checks_role=False)
+        self.await_backends(cluster, *cluster.nodes)
+        node, *others = cluster.others(cluster.master()) + [cluster.master()]
+        clients = [self.enterContext(Client(("127.0.0.1", self.port))) for _ in range(6)]
+        client = next(each for each in clients
+                      if int(each.call("CONFIG", "GET", "port")[1]) == node.port)
+        node.process.terminate()
+        self.await_backends(cluster, *others)
+        self.assertIsNone(client.call("BLPOP", "absent", 1), "it outlasts five checks")
+        node.hold()
+        self.assertEqual(client.read_to_end(), b"")
 
     def test_with_a_sentinel_port_it_follows_the_master(self):
         cluster = start_with_sentinels(self.addCleanup)

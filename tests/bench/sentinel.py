@@ -8,6 +8,8 @@ manual's examples; a second column lowers them to one second.
 Parts:
   faults    the master's processes are killed, or its host is cut off for 15 s. Each round has new
             servers. Errors and pauses are those of the applications on the two other hosts.
+  queues    five libraries on their defaults push and pop jobs from a fourth host (queue_load.py),
+            while the master is killed, or stopped as planned. Each round has new servers.
   requests  the throughput of `scripts/bench workloads`
 """
 
@@ -26,6 +28,7 @@ from cost import print_head
 from replicated import PATIENCE_S
 from scale import AOF, call
 from support import namespaces, peers
+from support.applications import queue_load
 from support.cluster import Cluster
 from support.harness import QUORIS, ROOT, Server, wait_until
 from support.resp import Client
@@ -35,6 +38,7 @@ PYTHON = os.path.join(ROOT, "build/peers/python/usr/bin/python3")  # it has redi
 WRITER = os.path.join(ROOT, "tests/bench/sentinel_writer.py")
 CALM_S = 2
 FAULT_S = 15
+SENTINEL_PORT = 26379
 
 Write = collections.namedtuple("Write", "member is_ok start end")
 Outcome = collections.namedtuple("Outcome", "lost errors pause_s latency_ms")
@@ -72,15 +76,15 @@ def start_valkey(down_after_s, max_lag_s, stack, network):
     configuration = (f"sentinel monitor mymaster {master} 6379 2\n"
                      f"sentinel down-after-milliseconds mymaster {down_after_s * 1000}\n"
                      "sentinel failover-timeout mymaster 60000\n")
-    sentinels = [PlacedValkey(stack, place, 26379, "--sentinel", configuration=configuration)
-                 for place in places]
+    sentinels = [PlacedValkey(stack, place, SENTINEL_PORT, "--sentinel",
+                              configuration=configuration) for place in places]
     wait_until(lambda: all(b"slaves=2,sentinels=3" in call(each, "INFO") for each in sentinels),
                "the sentinels know each other", PATIENCE_S)
     return servers, sentinels
 
 
-def start_cluster(stack, network):
-    cluster = Cluster(*AOF, "--protected-mode", "no", network=network)
+def start_cluster(stack, network, *arguments):
+    cluster = Cluster(*AOF, "--protected-mode", "no", *arguments, network=network)
     stack.callback(cluster.remove)
     cluster.start(3)
     cluster.wait_settled(PATIENCE_S)
@@ -164,7 +168,57 @@ def faults(_stack, options):
                                        for values in columns))
 
 
-PARTS = {part.__name__: part for part in (faults, requests)}
+def stop_as_planned(server, sentinel):
+    """Quoris hands over by itself. Valkey's master first gets a coordinated failover."""
+    if sentinel is not server:
+        call(sentinel, "SENTINEL", "FAILOVER", "mymaster", "COORDINATED")
+        wait_until(lambda: b"+switch-master" in sentinel.output().encode(), "a new master",
+                   PATIENCE_S)
+        sentinel.process.terminate()
+    server.process.terminate()
+    assert server.ends_within(PATIENCE_S), server.output()
+
+
+def measure_queues(start, event):
+    """Returns the outcome of each application, and the longest pause of the plain one."""
+    with contextlib.ExitStack() as stack:
+        network = namespaces.Network()
+        stack.callback(network.remove)
+        servers, sentinels = start(stack, network)
+        applications = queue_load.start_applications(
+            stack.callback, queue_load.newest_libraries(), "sentinel",
+            [f"{each.host}:{SENTINEL_PORT}" for each in sentinels], network.plug_in().command)
+        time.sleep(CALM_S)
+        if event == "kill":
+            servers[0].kill()
+            sentinels[0].kill()
+        else:
+            stop_as_planned(servers[0], sentinels[0])
+        time.sleep(CALM_S)
+        queue_load.finish(applications)
+        master = next((each for each in servers[1:] if b"role:master" in call(each, "INFO")))
+        return [each.outcome(master) for each in applications], applications[0].longest_pause_s()
+
+
+def queues(_stack, options):
+    if reason := namespaces.why_not() or queue_load.why_not_newest():
+        raise unittest.SkipTest(reason)
+    systems = {**SYSTEMS, "Quoris": lambda stack, network: start_cluster(
+        stack, network, "--sentinel-port", str(SENTINEL_PORT), "--cluster-client-mode", "single")}
+    print_head(f"Beside {peers.newest('valkey')}; totals of {options.rounds} rounds:", "", *systems)
+    for event in ("kill", "planned stop"):
+        columns = list(zip(*([measure_queues(start, event) for start in systems.values()]
+                             for _ in range(options.rounds))))
+        for field, label in (("doubled_writes", "writes doubled"), ("lost_jobs", "popped jobs lost"),
+                             ("lost_writes", "acknowledged writes lost")):
+            row(f"{event}: {label}", *(sum(len(getattr(outcome, field)) for outcomes, _ in column
+                                           for outcome in outcomes) for column in columns))
+        pauses = [[pause_s for _, pause_s in column] for column in columns]
+        row(f"{event}: pause in seconds, median (longest)",
+            *(f"{statistics.median(values):.2f} ({max(values):.2f})" for values in pauses))
+
+
+PARTS = {part.__name__: part for part in (faults, queues, requests)}
 
 if __name__ == "__main__":
     run(options_parser("sentinel", __doc__, PARTS), binaries={"Quoris": QUORIS},

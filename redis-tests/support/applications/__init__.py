@@ -2,4 +2,4 @@
 
 import os
 
-PROGRAMS = os.path.dirname(os.path.abspath(__file__))  # holds node/, php/ and ruby/
+PROGRAMS = os.path.dirname(os.path.abspath(__file__))  # holds go/, node/, php/ and ruby/
