@@ -99,6 +99,12 @@ class Bundles(FollowingTest):
         self.assertTrue(replies[1::2] == [large] * 40)
         self.assertGreater(counter(self.spare, "request_bundles_expanded"), 0)
 
+    def test_a_string_that_grows_within_a_bundle_expands_it(self):
+        self.nodes.wait_takes_streams()
+        replies = self.pipeline([("SETBIT", "bits", 8 * 300_000, 1), ("GET", "bits")])
+        self.assertEqual(len(replies[1]), 300_001)
+        self.assertEqual(counter(self.spare, "request_bundles_expanded"), 1)
+
     def test_one_large_element_among_small_ones_expands_a_bundle(self):
         large = b"v" * 300_000
         self.nodes.wait_takes_streams()

@@ -1,6 +1,7 @@
 #include "server/routing/bundles/bundle_runner.h"
 
 #include <algorithm>
+#include <climits>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
@@ -32,6 +33,12 @@ bool may_return_data(const command::Command& command, std::span<const std::strin
   if (command.spec->name == "XCLAIM") return true;  // as in Redis, its key lacks the flag
   const auto& keys = command.spec->keys;
   return keys.empty() || (keys.front().flags & command::key_access) != 0;
+}
+
+// SETBIT can make its string far longer than its arguments. Returns 0 for any other command.
+size_t padded_length(const command::Command& command, std::span<const std::string_view> arguments) {
+  if (command.spec->name != "SETBIT") return 0;
+  return std::min<uint64_t>(parse_uint64(arguments[2]).value_or(0), UINT32_MAX) / CHAR_BIT;
 }
 
 size_t bytes_of_named_fields(const store::HashView& hash,
@@ -95,9 +102,12 @@ bool BundleRunner::has_large_replies(DbIndex db) const {
   if (QUORIS_PLANTED("bundles: replies have no limit")) return false;
   store::Keyspace& keyspace = storage_.store().db(db);
   size_t bytes = 0;
+  size_t padded = 0;  // the longest string that an earlier command of the bundle may create
   for (const Call& call : calls_) {
     const std::span<const std::string_view> arguments = arguments_of(call);
+    padded = std::max(padded, padded_length(*call.command, arguments));
     if (!may_return_data(*call.command, arguments)) continue;
+    bytes += padded;
     const store::Entry* const entry = keyspace.find({.bytes = arguments[1], .hash = call.key.hash});
     if (entry == nullptr) continue;
     const auto is_same = [&call](const Call& other) {
