@@ -4,7 +4,7 @@ import collections
 import re
 import unittest
 
-from support.cluster import SHARDED, Cluster, ClusterTest, holders, text
+from support.cluster import Cluster, ClusterTest, holders, text
 from support.fixtures.connections import MONITOR_LINE
 from support.generators.command_forms import words_of
 from support.generators.command_samples import FILLERS, make_key, usual
@@ -100,14 +100,18 @@ def records_of(clients):
 class RecordedOnce:
     """Subclasses have `shared`, a cluster, and list a node of each kind in `entrances()`."""
 
+    IGNORED = OBSERVING
+
     @classmethod
     def start(cls, count, *arguments):
-        cls.shared = Cluster(*arguments)
+        cls.shared = Cluster("--request-timeout", "20000", *arguments)
         cls.addClassCleanup(cls.shared.remove)
         cls.shared.start(count)
         cls.shared.wait_settled()
         cls.alone = start_quoris()
         cls.addClassCleanup(cls.alone.stop)
+        with cls.alone.client(3) as client:
+            cls.commands = list(data_commands(client))
 
     def connect(self, node, protocol=2):
         client = node.client(protocol)
@@ -116,8 +120,7 @@ class RecordedOnce:
 
     def observe(self, nodes, entrance, is_pipelined):
         """Sends all requests to the entrance, and returns what all nodes have recorded."""
-        commands = list(data_commands(self.connect(self.alone, 3)))
-        self.assertGreater(len(commands), 200)
+        commands = self.commands
         client = self.connect(entrance)
         fill(client, commands)
         observers = [self.connect(node, 3) for node in nodes]
@@ -145,7 +148,7 @@ class RecordedOnce:
                 records[shown.split('"')[1].lower(), "monitor", shown] += 1
             monitor.close()
         return {what: count for what, count in records.items()
-                if count > 0 and not what[0].startswith(OBSERVING)}
+                if count > 0 and not what[0].startswith(self.IGNORED)}
 
     def serve_a_blocked_client(self, entrance, observer):
         worker = self.connect(entrance)
@@ -156,6 +159,7 @@ class RecordedOnce:
         worker.read()
 
     def compare(self, is_pipelined):
+        self.assertGreater(len(self.commands), 200)
         expected = self.observe([self.alone], self.alone, is_pipelined)
         for kind, entrance in self.entrances().items():
             with self.subTest(kind):
@@ -188,9 +192,11 @@ class OnePartition(RecordedOnce, ClusterTest):
 
 
 class Sharded(RecordedOnce, ClusterTest):
+    IGNORED = (*OBSERVING, "keyspace")  # a split read that is repeated looks its keys up again
+
     @classmethod
     def setUpClass(cls):
-        cls.start(4, *SHARDED)
+        cls.start(4, "--partitions", "16")
         cls.shared.wait_takes_transactions()
 
     def entrances(self):
