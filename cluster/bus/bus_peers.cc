@@ -269,6 +269,11 @@ void Bus::close_links_of_other_processes(Peer& peer) {
 
 void Bus::on_open(Connection& connection) {
   Peer& peer = peer_of(connection.handshake().peer().identity);
+  // A restarted node is called back at once. Until then it would hear neither this leader nor this
+  // voter, and a failover would wait for the backoff.
+  if (peer.facts.boot != connection.handshake().peer().boot) {
+    for (PeerLink& each : peer.links) each.backoff = {};
+  }
   peer.facts = connection.handshake().peer();
   PeerLink& link = peer.link(connection.link());
   ++link.counters.connects;

@@ -116,7 +116,7 @@ TEST_CASE("bus: waits before a new attempt have jitter", "[bus]") {
   CHECK(moments.size() >= 6);
 }
 
-TEST_CASE("bus: a process that ends and returns is connected to again within a second", "[bus]") {
+TEST_CASE("bus: a process that ends and returns is called back as soon as it calls", "[bus]") {
   World world;
   world.cluster(3);
   world.kill(2);
@@ -126,8 +126,9 @@ TEST_CASE("bus: a process that ends and returns is connected to again within a s
   world.run_ms(3000);
   TestNode& again = world.add(2, world.local(2, 2));
   again.bus.set_members({member_of(1), member_of(2), member_of(3)});
-  world.run_ms(1100);
+  world.run_ms(110);
   CHECK(world[1].is_up(2));
+  CHECK(world[3].is_up(2));
   CHECK(again.is_up(1));
   CHECK(world[1].bus.facts(*world[1].bus.find(NodeNumber{2}))->boot == BootNumber{2});
   CHECK(world[1].counters(2, LinkKind::control).connects == 4);  // both ways, twice
