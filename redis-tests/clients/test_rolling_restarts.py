@@ -1,14 +1,14 @@
-"""Rolling restarts under load double no write, lose no popped job, and pause no client for a second.
+"""Rolling restarts under load double no write, lose no popped job, and pause nobody for a second.
 
 Each node is stopped as soon as the previous one is ready again. The libraries have their default
 options. RESTART_ROUNDS sets the number of rolling restarts of the classes named Newest.
 """
 
 import contextlib
-import http.client
 import os
 import threading
 import unittest
+from http.client import HTTPException
 
 from support import node_packages
 from support.applications import queue_load
@@ -33,7 +33,7 @@ def setUpModule():
 
 def is_ready(node):
     web = Http(node.http_port)
-    with contextlib.closing(web.connection), contextlib.suppress(OSError, http.client.HTTPException):
+    with contextlib.suppress(OSError, HTTPException), contextlib.closing(web.connection):
         return web.ask("GET", "/health/ready")[0] == 200
     return False
 
@@ -74,7 +74,7 @@ class RollingRestarts(ClusterTest):
         faults = {"pauses": pauses} if pauses else {}
         for each in applications:
             outcome = each.outcome(cluster.nodes[0])
-            print(f"{each.name}: {each.progress} jobs, longest pause {each.longest_pause_s():.2f} s,",
+            print(f"{each.name}: {each.progress} jobs, paused {each.longest_pause_s():.2f} s,",
                   outcome, dict(each.messages.most_common(3)))
             faults |= {(each.name, kind): found for kind, found in vars(outcome).items() if found}
         self.maxDiff = None
@@ -85,7 +85,8 @@ class RollingRestarts(ClusterTest):
         cluster = start_with_sentinels(self.addCleanup, *self.SHAPE, "--shutdown-drain-time", "0",
                                        has_http=True)
         addresses = ["%s:%d" % node.sentinel for node in cluster.nodes]
-        applications = queue_load.start_applications(self.addCleanup, libraries, "sentinel", addresses)
+        applications = queue_load.start_applications(self.addCleanup, libraries, "sentinel",
+                                                     addresses)
         self.check(cluster, applications, rounds)
         return {each.name: each for each in applications}
 

@@ -209,7 +209,8 @@ def queues(_stack, options):
     for event in ("kill", "planned stop"):
         columns = list(zip(*([measure_queues(start, event) for start in systems.values()]
                              for _ in range(options.rounds))))
-        for field, label in (("doubled_writes", "writes doubled"), ("lost_jobs", "popped jobs lost"),
+        for field, label in (("doubled_writes", "writes doubled"),
+                             ("lost_jobs", "popped jobs lost"),
                              ("lost_writes", "acknowledged writes lost")):
             row(f"{event}: {label}", *(sum(len(getattr(outcome, field)) for outcomes, _ in column
                                            for outcome in outcomes) for column in columns))

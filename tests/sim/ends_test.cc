@@ -204,6 +204,22 @@ TEST_CASE("ends: a node takes over quickly just after its start", "[sim]") {
   trio.check_counts();
 }
 
+// The node was away for so long that the others call it only once a second.
+TEST_CASE("ends: a failover just after another node's restart takes no longer", "[sim]") {
+  Trio trio(4, 1);
+  size_t primary = 0;
+  while (trio.leads(primary) == 0) ++primary;
+  Machine& restarted = trio.world.machine((primary + 1) % kNodes);
+  restarted.kill();
+  trio.run(2 * kUsPerSecond);
+  restarted.start();
+  trio.until([&] { return trio.is_ready(restarted.index()); }, "it is ready", 600 * kUsPerMs);
+  trio.world.machine(primary).kill();
+  trio.run(1'500 * kUsPerMs);
+  CHECK(trio.longest_us() > kFailoverUs);
+  CHECK(trio.longest_us() < 2 * kFailoverUs + 50 * kUsPerMs);
+}
+
 TEST_CASE("ends: a blocked client of another node is woken at once by a new primary", "[sim]") {
   Trio trio(5, GENERATE(uint16_t{1}, uint16_t{32}));
   constexpr size_t kQueues = 8;

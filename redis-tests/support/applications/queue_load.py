@@ -1,10 +1,10 @@
 """Queue applications that run while nodes restart or crash, and what became of their work.
 
-Each program uses one library with its default options, and takes `NAME sentinel|direct HOST:PORT...`.
-Its producer appends each number to the lists NAME:writes and NAME:jobs: with two commands, in a
-pipeline or in a transaction, in turn. Its consumer takes the jobs with BLPOP. Both repeat a call that
-failed. The program prints `pushed N`, `popped N` and `error TEXT`. When its input ends, it stops
-producing, empties the queue and exits.
+Each program uses one library with its default options, and takes the arguments
+`NAME sentinel|direct HOST:PORT...`. Its producer appends each number to the lists NAME:writes and
+NAME:jobs: with two commands, in a pipeline or in a transaction, in turn. Its consumer takes the
+jobs with BLPOP. Both repeat a call that failed. The program prints `pushed N`, `popped N` and
+`error TEXT`. When its input ends, it stops producing, empties the queue and exits.
 """
 
 import collections
@@ -23,7 +23,7 @@ from support.harness import ROOT, TESTS, wait_until
 
 NEWEST = os.path.join(ROOT, "build/peers/libraries")
 PATIENCE_S = 60  # redis-py backs off for up to 10 s between its retries
-# The producer of queue_python.py without a library. It reconnects at once, so its pauses are the server's.
+# The application without a library. It reconnects at once, so its pauses are the server's.
 PLAIN = "plain"
 
 
@@ -129,7 +129,7 @@ class Application:
     def outcome(self, server):
         """REQUIRES: finish()."""
         with server.client() as client:
-            writes, queued = ([int(each) for each in client.call("LRANGE", f"{self.name}:{key}", 0, -1)]
+            writes, queued = (list(map(int, client.call("LRANGE", f"{self.name}:{key}", 0, -1)))
                               for key in ("writes", "jobs"))
         jobs, pushed = self.numbers["popped"] + queued, set(self.numbers["pushed"])
         return Outcome(doubled_writes=sorted({*repeated(writes), *repeated(jobs)}),
@@ -158,6 +158,6 @@ def finish(applications):
         application.wait_for_jobs(3)
     for application in applications:
         application.process.stdin.close()
-    for application in applications:
-        wait_until(lambda: not application.reader.is_alive(), f"{application.name} exits", PATIENCE_S)
-        assert application.process.wait() == 0, f"{application.name}: {application.messages}"
+    for each in applications:
+        wait_until(lambda: not each.reader.is_alive(), f"{each.name} exits", PATIENCE_S)
+        assert each.process.wait() == 0, f"{each.name}: {each.messages}"

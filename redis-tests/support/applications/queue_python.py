@@ -1,5 +1,5 @@
-"""The application of queue_load.py. Its first argument is `redis-py`, `manual` for that library with
-the options of the example in docs/clients.md, or `plain` for no library."""
+"""The application of queue_load.py. Its first argument is `redis-py`, `manual` for that library
+with the options of the example in docs/clients.md, or `plain` for no library."""
 
 import functools
 import itertools

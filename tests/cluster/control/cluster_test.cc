@@ -530,6 +530,30 @@ TEST_CASE("control: a founder that lost its disk does not found a second cluster
   CHECK(world.node(0).fatal.find("--seed") != std::string::npos);
 }
 
+TEST_CASE("control: proposals to a new leader are taken as soon as it may act", "[control]") {
+  ControlWorld world(3);
+  world.start_all();
+  settle(world, 3);
+  world.advance_ms(1'000);
+  const size_t old = world.leader();
+  const size_t next = (old + 1) % 3;
+  REQUIRE(world.control(old).hand_over(world.node(next).member().number()));
+  world.until([&] { return world.leader() == next; }, 500, "another leader");
+  // It waits for about 400 ms, until the leases of the old one have ended.
+  constexpr size_t kProposals = 8;
+  std::vector<uint64_t> done_us;
+  for (size_t i = 0; i < kProposals; ++i) {
+    world.control(i % 2 == 0 ? next : old)
+        .propose(
+            topology::SetSetting{.name = "consistency", .value = "ONE"},
+            [&](const ProposalResult& /*result*/) { done_us.push_back(world.queue().now_us()); });
+    world.advance_ms(30);
+  }
+  REQUIRE(done_us.empty());
+  world.until([&] { return done_us.size() == kProposals; }, 1'000, "all are applied");
+  CHECK(done_us.back() - done_us.front() < 50'000);
+}
+
 TEST_CASE("control: a clean stop hands leadership over", "[control]") {
   ControlWorld world(3);
   world.start_all();

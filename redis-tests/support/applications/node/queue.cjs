@@ -16,7 +16,8 @@ const [writes, jobs] = [`${name}:writes`, `${name}:jobs`];
 const report = (error) => console.log(`error ${error.message ?? error}`);
 
 async function connectIoredis() {
-  const client = new library(mode === "direct" ? places[0] : { sentinels: places, name: "mymaster" });
+  const options = mode === "direct" ? places[0] : { sentinels: places, name: "mymaster" };
+  const client = new library(options);
   client.on("error", report);
   async function pushBoth(batch, number) {
     const replies = await batch.rpush(writes, number).rpush(jobs, number).exec();

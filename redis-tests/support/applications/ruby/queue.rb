@@ -1,11 +1,12 @@
-# The application of queue_load.py with redis-rb: ruby queue.rb <name> sentinel|direct <host:port> ...
+# The application of queue_load.py with redis-rb:
+# ruby queue.rb <name> sentinel|direct <host:port> ...
 require "redis"
 
 PACE_S = 0.02
 RETRY_S = 0.01
 
 name, mode, *addresses = ARGV
-places = addresses.map { |address| address.split(":") }.map { |host, port| {host:, port: port.to_i} }
+places = addresses.map { |each| each.split(":") }.map { |host, port| {host:, port: port.to_i} }
 options = mode == "direct" ? places.first : {name: "mymaster", sentinels: places}
 keys = ["#{name}:writes", "#{name}:jobs"]
 $stdout.sync = true
