@@ -168,15 +168,26 @@ def faults(_stack, options):
                                        for values in columns))
 
 
-def stop_as_planned(server, sentinel):
-    """Quoris hands over by itself. Valkey's master first gets a coordinated failover."""
-    if sentinel is not server:
-        call(sentinel, "SENTINEL", "FAILOVER", "mymaster", "COORDINATED")
-        wait_until(lambda: b"+switch-master" in sentinel.output().encode(), "a new master",
-                   PATIENCE_S)
-        sentinel.process.terminate()
-    server.process.terminate()
-    assert server.ends_within(PATIENCE_S), server.output()
+def new_master(servers, sentinels):
+    """Waits until the running sentinels agree on another master than the first server."""
+    def agreed():
+        named = [call(each, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+                 for each in sentinels if each.running]
+        return next((server for server in servers[1:]
+                     if all(address and address[0] == server.host.encode() for address in named)),
+                    None)
+    return wait_until(agreed, "a new master", PATIENCE_S)
+
+
+def stop_as_planned(servers, sentinels):
+    """Quoris hands over by itself. Valkey first completes a coordinated failover."""
+    if servers is not sentinels:
+        call(sentinels[0], "SENTINEL", "FAILOVER", "mymaster", "COORDINATED")
+        new_master(servers, sentinels)
+        time.sleep(CALM_S)
+        sentinels[0].process.terminate()
+    servers[0].process.terminate()
+    assert servers[0].ends_within(PATIENCE_S), servers[0].output()
 
 
 def measure_queues(start, event):
@@ -193,10 +204,10 @@ def measure_queues(start, event):
             servers[0].kill()
             sentinels[0].kill()
         else:
-            stop_as_planned(servers[0], sentinels[0])
+            stop_as_planned(servers, sentinels)
         time.sleep(CALM_S)
         queue_load.finish(applications)
-        master = next((each for each in servers[1:] if b"role:master" in call(each, "INFO")))
+        master = servers[1] if servers is sentinels else new_master(servers, sentinels)
         return [each.outcome(master) for each in applications], applications[0].longest_pause_s()
 
 
