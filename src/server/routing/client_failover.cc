@@ -94,7 +94,13 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
   if (!must_leave(session) || !starts_new_work(session, command)) return false;
   // Prefer the start of a pipeline, because some libraries resend all of it. A connection that many
   // callers share may never be idle, so it is closed behind its pending replies after a while.
-  if (has_pending_replies(session) && updates_ < kUpdatesPerGracePeriod) return false;
+  if (has_pending_replies(session) && updates_ < kUpdatesPerGracePeriod) {
+    // Sentinel's clients don't have that long, because the new master is about to be announced.
+    if (reason_ == Reason::handover && !runtime_.reports_cluster_mode(session.port)) {
+      connections_.clients().dismiss(session);
+    }
+    return false;
+  }
   if (QUORIS_PLANTED("server: an isolated node keeps its clients")) return false;
   runtime_.log().write(
       LogLevel::verbose, "closing client id={} so that it reconnects to another node: {}",

@@ -21,7 +21,9 @@ Client connect_library(DurableMachine& machine, std::string_view name,
 
 bool is_closed_by_write(DurableMachine& machine, Client& client) {
   const std::string reply = machine.at_once(client, {"INCR", "n"});
-  return reply.empty() && client.record->closed_after_write;
+  if (!reply.empty() || !static_cast<Session*>(client.handler)->closing()) return false;
+  machine.advance_ms(10);
+  return client.received().empty() && client.record->closed_after_write;
 }
 
 // Returns once the node is marked and is not the master. The mark lasts for ten seconds.

@@ -43,7 +43,9 @@ struct DismissalReport {
 // node-redis only after a redirect. Both are left to ClientFailover, like an idle transaction.
 bool is_dismissed_at_once(Modules& node, Session& session) {
   const command::Command* const last = session.last_command;
-  if (!follows_master(session) || last == nullptr || !is_application_command(*last)) return false;
+  const bool is_application =
+      session.open_writes > 0 || (last != nullptr && is_application_command(*last));
+  if (!follows_master(session) || !is_application) return false;
   const bool may_be_cluster_client = node.runtime.reports_cluster_mode(session.port);
   if (may_be_cluster_client && session.library_name().starts_with("node-redis")) return false;
   if (session.is_blocked() || node.connections.clients().dismissal().is_active(session))
