@@ -80,10 +80,10 @@ class RollingRestarts(ClusterTest):
         self.maxDiff = None
         self.assertEqual(faults, {})
 
-    def through_sentinels(self, libraries, rounds):
-        # As by default without a balancer, whose checks those of is_ready() could resemble.
-        cluster = start_with_sentinels(self.addCleanup, *self.SHAPE, "--shutdown-drain-time", "0",
-                                       has_http=True)
+    def through_sentinels(self, libraries, rounds, drain_ms=0):
+        # Without a balancer there is no drain, but is_ready() could be taken for one.
+        cluster = start_with_sentinels(self.addCleanup, *self.SHAPE, "--shutdown-drain-time",
+                                       str(drain_ms), has_http=True)
         addresses = ["%s:%d" % node.sentinel for node in cluster.nodes]
         applications = queue_load.start_applications(self.addCleanup, libraries, "sentinel",
                                                      addresses)
@@ -127,6 +127,9 @@ class Newest(RollingRestarts):
         libraries = {**queue_load.newest_libraries(), "manual": queue_load.manuals_example()}
         applications = self.through_sentinels(libraries, self.ROUNDS)
         self.assertFalse(applications["manual"].messages, "the manual's example raises no error")
+
+    def test_through_the_sentinel_port_with_a_drain(self):
+        self.through_sentinels(queue_load.newest_libraries(), self.ROUNDS, drain_ms=1000)
 
     def test_through_haproxy(self):
         self.through_haproxy(queue_load.newest_libraries(), self.ROUNDS)

@@ -48,8 +48,7 @@ class BehindHaproxy(ClusterTest):
 
     def start_proxy(self, cluster, checks_role=True):
         configuration = manuals_configuration(checks_role).replace("inter 1s", "inter 200ms")
-        self.port = start_haproxy(self.addCleanup, cluster.nodes,
-                                  configuration.replace("timeout check 2s", "timeout check 500ms"))
+        self.port = start_haproxy(self.addCleanup, cluster.nodes, configuration)
 
     def write_through_proxy(self):
         """Returns the port of the node that took a write, or None."""
