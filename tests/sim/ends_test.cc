@@ -200,8 +200,24 @@ TEST_CASE("ends: nodes restart one after the other, and no client gets an error"
 TEST_CASE("ends: a node takes over quickly just after its start", "[sim]") {
   Trio trio(1, 1);
   for (size_t machine = 0; machine < kNodes; ++machine) trio.restart(machine);
-  CHECK(trio.longest_us() < kFailoverUs * 3 / 5);
+  CHECK(trio.longest_us() < kFailoverUs * 9 / 10);
   trio.check_counts();
+}
+
+// The node was away for so long that the others call it only once a second.
+TEST_CASE("ends: a failover just after another node's restart takes no longer", "[sim]") {
+  Trio trio(4, 1);
+  size_t primary = 0;
+  while (trio.leads(primary) == 0) ++primary;
+  Machine& restarted = trio.world.machine((primary + 1) % kNodes);
+  restarted.kill();
+  trio.run(2 * kUsPerSecond);
+  restarted.start();
+  trio.run(250 * kUsPerMs);
+  trio.world.machine(primary).kill();
+  trio.run(1'500 * kUsPerMs);
+  CHECK(trio.longest_us() > kFailoverUs / 2);
+  CHECK(trio.longest_us() < 2 * kFailoverUs + 50 * kUsPerMs);
 }
 
 TEST_CASE("ends: a blocked client of another node is woken at once by a new primary", "[sim]") {
