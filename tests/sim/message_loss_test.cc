@@ -74,7 +74,7 @@ TEST_CASE("message loss: the search finds a subscriber that misses messages sile
   const auto check = [](const char* faults, const PlantedBug& bug) {
     check_fails_only_with({bug},
                           options_of({"--search", "--scenario", "subscribers", "--nodes", "3",
-                                      "--clients", "0", "--faults", faults}),
+                                      "--clients", "1", "--faults", faults}),
                           {.checker = "subscribers"});
   };
   check("kill", {"messages: a node dies with messages unnoticed"});
