@@ -41,11 +41,17 @@ struct Bench : WaitBench {
 
 }  // namespace
 
-TEST_CASE("message loss: a crash disconnects a subscriber once, if the setting asks", "[sim]") {
-  const std::string choice = GENERATE("yes", "auto", "no");
-  Bench bench(choice);
+TEST_CASE("message loss: a crash disconnects a subscriber once", "[sim]") {
+  fails_with("messages: a node dies with messages unnoticed");
+  Bench bench;
   bench.world.machine(1).kill();
-  CHECK(bench.disconnections_within(10) == (choice == "yes" ? 1 : 0));
+  CHECK(bench.disconnections_within(5) == 1);
+}
+
+TEST_CASE("message loss: without a sentinel port, a subscriber stays by default", "[sim]") {
+  Bench bench("auto");
+  bench.world.machine(1).kill();
+  CHECK(bench.disconnections_within(5) == 0);
 }
 
 TEST_CASE("message loss: a planned stop disconnects no subscriber of another node", "[sim]") {
@@ -53,29 +59,32 @@ TEST_CASE("message loss: a planned stop disconnects no subscriber of another nod
   Bench bench;
   bench.ask(bench.elsewhere, "PUBLISH news last");
   bench.world.machine(1).stop_cleanly();
-  CHECK(bench.disconnections_within(10) == 0);
+  CHECK(bench.disconnections_within(5) == 0);
   CHECK(bench.world.machine(1).lives() == 2);
   CHECK(got(bench.waiter, "last"));
 }
 
 TEST_CASE("message loss: a healed partition disconnects again only for a lost message", "[sim]") {
-  const bool publishes = GENERATE(false, true);
+  fails_with("messages: a link loses messages unnoticed");
   Bench bench;
   bench.ask(bench.elsewhere, "CONSISTENCY ANY");
-  bench.cut(true);
-  bench.ask(bench.elsewhere, "PUBLISH news early");
-  CHECK(bench.disconnections_within(8) == 1);
-  if (publishes) bench.ask(bench.elsewhere, "PUBLISH news late");
-  bench.cut(false);
-  CHECK(bench.disconnections_within(8) == (publishes ? 1 : 0));
+  for (const bool publishes : {true, false}) {
+    bench.cut(true);
+    bench.ask(bench.elsewhere, "PUBLISH news early");
+    CHECK(bench.disconnections_within(6) == 1);
+    if (publishes) bench.ask(bench.elsewhere, "PUBLISH news late");
+    bench.cut(false);
+    CHECK(bench.disconnections_within(5) == (publishes ? 1 : 0));
+  }
 }
 
 TEST_CASE("message loss: the search finds a subscriber that misses messages silently", "[sim]") {
   const auto check = [](const char* faults, const PlantedBug& bug) {
-    check_fails_only_with({bug},
-                          options_of({"--search", "--scenario", "subscribers", "--nodes", "3",
-                                      "--clients", "1", "--faults", faults}),
-                          {.checker = "subscribers"});
+    check_fails_only_with(
+        {bug},
+        options_of({"--search", "--scenario", "subscribers", "--nodes", "3", "--clients", "1",
+                    "--partitions", "4", "--time", "12s", "--faults", faults}),
+        {.checker = "subscribers"});
   };
   check("kill", {"messages: a node dies with messages unnoticed"});
   check("reset", {"messages: a link loses messages unnoticed"});
