@@ -86,7 +86,8 @@ TEST_CASE("message loss: the search finds a subscriber that misses messages sile
                     "--partitions", "4", "--time", "12s", "--faults", faults}),
         {.checker = "subscribers"});
   };
-  check("kill", {"messages: a node dies with messages unnoticed"});
+  check("power_cut_at_reply,crash_at_write,crash_ahead",
+        {"messages: a node dies with messages unnoticed"});
   check("reset", {"messages: a link loses messages unnoticed"});
 }
 
