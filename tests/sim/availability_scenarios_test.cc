@@ -21,6 +21,16 @@ TEST_CASE("availability: each scenario fails only with a planted bug", "[sim]") 
                             {"messages: a planned stop counts as a loss", {.likely = 2}}});
 }
 
+TEST_CASE("availability: resending clients fail only with a planted bug", "[sim]") {
+  check_fails_only_with(
+      {{"dismissal: a pipeline is cut"},
+       {"dismissal: a reset overtakes the replies"},
+       {"dismissal: the switch is announced at once"},
+       {"dismissal: a slow handover is announced after 500 ms", {.count = 60, .likely = 10}}},
+      options_of({"--search", "--scenario", "resending-clients", "--time", "12"}),
+      {.checker = "resending-clients"});
+}
+
 TEST_CASE("availability: large transfers fail only with a planted bug", "[sim]") {
   check_fails_only_with({{"large: a change above the limit is dropped", {.likely = 7}},
                          {"large: a stalled replica is waited for", {.likely = 12}},

@@ -150,8 +150,10 @@ bool Dismissal::has_finished(Session& session, Entry& entry, uint64_t now_ns) {
   // Nothing behind these would run in time.
   const bool is_stuck = session.is_blocked() || session.awaits_replicas ||
                         (session.is_postponed() && !connections_.client_pause().is_brief());
-  if (!is_stuck && (!reader.commands().empty() || session.has_stopped_reading()) &&
-      !(session.is_leaving() && reader.commands().empty())) {
+  const bool has_backlog =
+      !reader.commands().empty() || (session.has_stopped_reading() && !session.is_leaving());
+  // The time for which the node itself is behind does not count against the client.
+  if (!is_stuck && has_backlog && !has_new_commands) {
     entry.was_active = may_resend(session);
     entry.silent_polls = 0;
     return false;
@@ -175,9 +177,7 @@ void Dismissal::stop_commands(Session& session, Entry& entry) {
 
 bool Dismissal::close_if_answered(Session& session) {
   if (session.is_blocked()) {
-    if (session.blocked().is_taking && !QUORIS_PLANTED("dismissal: a pop is not awaited")) {
-      return false;
-    }
+    if (session.blocked().is_taking) return false;
     session.blocked().muted = true;
     connections_.clients().unblock(session, UnblockReason::client_timeout);
   }
