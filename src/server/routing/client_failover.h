@@ -9,8 +9,8 @@
 // connections that it has not dismissed at once.
 //
 // Only older connections are closed. A client that has no other address therefore reconnects, and
-// gets service or an error that explains the problem. Connections at ANY or ONE stay, except after a
-// handover.
+// gets service or an error that explains the problem. Connections at ANY or ONE stay, except after
+// a handover.
 #pragma once
 
 #include <cstdint>
