@@ -88,6 +88,22 @@ TEST_CASE_METHOD(Dismissed, "dismissal: a client that stays is awaited briefly",
   CHECK(client.stream().destroyed);
 }
 
+TEST_CASE_METHOD(Dismissed, "dismissal: a client is closed once it stops reading", "[server]") {
+  client.ask({"PING"});
+  client.stream().stuck = 2;
+  dismiss();
+  run(100);
+  node.advance_ms(20'000);
+  client.stream().stuck = 1;
+  run(20);
+  node.advance_ms(20'000);
+  CHECK_FALSE(client.stream().destroyed);
+  node.advance_ms(11'000);
+  run(20);
+  CHECK(client.stream().destroyed);
+  CHECK(progress() == Dismissal::Progress::done);
+}
+
 TEST_CASE_METHOD(Dismissed, "dismissal: a held client that hangs up runs nothing", "[server]") {
   ClientPause& pause = node.node().connections().client_pause();
   pause.hold_new_clients();

@@ -35,6 +35,9 @@ constexpr uint64_t kCloseWaitNs = 250 * kNsPerMs;
 // A half-closed connection is closed after this long, counted from its last byte.
 constexpr uint64_t kLingerMaxNs = 2 * kNsPerSecond;
 
+// A client that reads none of its replies for this long is closed. It would delay every handover.
+constexpr uint64_t kUnreadMaxNs = 30 * kNsPerSecond;
+
 bool may_resend(const Session& session) {
   return !session.is_inner && !session.is_follower && !session.stream().is_http();
 }
@@ -130,11 +133,11 @@ Dismissal::Progress Dismissal::advance(Session& session, Entry& entry, uint64_t 
     entry.stage = Stage::lingering;
     entry.since_ns = now_ns;
   }
-  if (session.stream().unsent() > 0) {
-    entry.since_ns = now_ns;
-    return Progress::closing;
-  }
-  if (now_ns - entry.since_ns > kLingerMaxNs && !session.closes_now()) session.close_now();
+  const size_t unsent = session.stream().unsent();
+  if (std::exchange(entry.unsent_seen, unsent) != unsent) entry.since_ns = now_ns;
+  const uint64_t limit_ns = unsent > 0 ? kUnreadMaxNs : kLingerMaxNs;
+  if (now_ns - entry.since_ns > limit_ns && !session.closes_now()) session.close_now();
+  if (unsent > 0) return Progress::closing;
   const bool is_awaited =
       (entry.was_active || !may_resend(session)) && now_ns - entry.since_ns < kCloseWaitNs;
   // A session outlives its connection until its commands have had all their effects.

@@ -71,9 +71,10 @@ class Dismissal {
   struct Entry {
     Stage stage = Stage::finishing;
     bool was_active = false;
-    uint64_t since_ns = 0;  // when the stage began, or the stream last had something to send
+    uint64_t since_ns = 0;  // when the stage began, or the stream last sent something
     uint64_t commands_seen = 0;
     uint64_t bytes_seen = 0;  // in the session's input buffer
+    size_t unsent_seen = 0;
     uint32_t silent_polls = 0;
     uint32_t arrival_polls = 0;  // polls at which the node was waiting for the client
   };
