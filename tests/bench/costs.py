@@ -4,7 +4,7 @@ Run by `scripts/bench costs`; not a test. Each row runs at a usual size and at t
 each pair of columns shows these two. A row fails if it breaks the same limit in every measurement:
 twice Redis's CPU time on a node, four times in a cluster, three times Redis's growth, or 1.5 times
 the previous release's CPU time. In tests/bench/command_costs/ceilings.txt, accepted rows have their
-own values for the first three. docs/performance.md has the method and the exceptions.
+own values for the first three. The README.md beside it has the method and the exceptions.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-"""Judges measured costs. docs/performance.md states the rules."""
+"""Judges measured costs. README.md states the rules."""
 
 import collections
 import statistics
