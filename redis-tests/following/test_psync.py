@@ -125,8 +125,9 @@ class OnePartition(Standalone):
         with owner.client() as client:
             for node in others:
                 node.hold()
-            client.ask("CONSISTENCY", "ONE", "SET", "", "uncommitted")
-            self.assertTrue(client.ask("GET", "").is_error)
+            written = client.raw("CONSISTENCY", "ONE", "SET", "", "uncommitted")
+            read = client.ask("GET", "")
+            self.assertTrue(read.is_error, (written, read.raw, owner.tail()))
         owner.kill()
         self.assertNotIn(b"uncommitted", follower.input.read())
         for node in others:

@@ -212,7 +212,8 @@ class RedisCli(PairTest):
              *arguments], input="".join(command + "\n" for command in commands),
             capture_output=True, text=True, timeout=RUN_DEADLINE_S, check=False,
             env={**os.environ, "HOME": server.folder})
-        return (done.returncode, done.stdout.replace(str(server.port), "PORT"), done.stderr)
+        # The port's digits may also occur in a script's SHA1.
+        return (done.returncode, done.stdout.replace(f":{server.port}", ":PORT"), done.stderr)
 
     def same_output(self, script, *commands):
         for flag in ("--ldb", "--ldb-sync-mode"):

@@ -129,6 +129,9 @@ class Node(Server):
     def hold(self):
         self.process.send_signal(signal.SIGSTOP)
         self.is_held = True
+        if self.running:
+            # Sending the signal doesn't wait for its delivery. WNOWAIT leaves an exit to Popen.
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def release(self):
         self.process.send_signal(signal.SIGCONT)
