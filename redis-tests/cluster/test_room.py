@@ -30,7 +30,7 @@ class Room(ClusterTest):
 
     def too_full_to_split(self):
         cluster = self.cluster(1, "--appendonly", "no", "--memory-limit", "64mb",
-                               "--maxmemory", "41mb")
+                               "--maxmemory", "39mb")
         node, = cluster.nodes
         for start in range(0, 200_000, 5_000):
             node.call("MSET", *(word for key in range(start, start + 5_000) for word in (key, 1)))
