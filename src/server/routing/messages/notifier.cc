@@ -48,6 +48,78 @@ void on_pubsub_notification(PubSub& pubsub, const Notification& notification) {
   }
 }
 
+void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared,
+                           ClusterObserver& observer, const Notification& notification) {
+  switch (notification.kind) {
+    case Notification::Kind::message:
+    case Notification::Kind::shard_message:
+    case Notification::Kind::messages_lost:
+      on_pubsub_notification(exec.pubsub(), notification);
+      break;
+    case Notification::Kind::filled:
+      shared.router().waits().wake(filled_database(notification), notification.subject);
+      break;
+    case Notification::Kind::turn_report:
+    case Notification::Kind::turn_offer:
+      shared.router().waits().receive(notification);
+      break;
+    case Notification::Kind::search_job:
+      shared.search_service().receive(notification);
+      break;
+    case Notification::Kind::question:
+    case Notification::Kind::question_in_database:
+      observer.on_explain(notification);
+      break;
+    case Notification::Kind::report:
+      shared.node_queries().on_answer(notification);
+      break;
+    case Notification::Kind::hot_keys:
+      observer.on_hot_keys(notification);
+      break;
+    case Notification::Kind::backlog_read:
+    case Notification::Kind::barrier:
+    case Notification::Kind::slowlog:
+    case Notification::Kind::monitor:
+    case Notification::Kind::monitor_line:
+    case Notification::Kind::followers:
+    case Notification::Kind::keyspace:
+    case Notification::Kind::client_action:
+    case Notification::Kind::link_status:
+    case Notification::Kind::link_hold:
+    case Notification::Kind::dismissal:
+      observer.on_cluster_wide(notification);
+      break;
+    case Notification::Kind::disk_level:
+      on_disk_notification(storage, observer, notification);
+      break;
+    case Notification::Kind::fsync:
+      answer_fsync(runtime, storage, shared, notification);
+      break;
+    case Notification::Kind::kill_reruns:
+      answer_kill_reruns(runtime, shared, notification);
+      break;
+    case Notification::Kind::subscriptions:
+    case Notification::Kind::subscriptions_sync:
+      shared.subscribers().receive(notification);
+      break;
+    case Notification::Kind::filter_lease:
+      shared.message_filter().receive(notification);
+      break;
+    case Notification::Kind::scripts:
+    case Notification::Kind::scripts_sync:
+      shared.scripts().receive(notification);
+      break;
+    case Notification::Kind::ordered_message:
+    case Notification::Kind::message_clock:
+    case Notification::Kind::messages_skipped:
+    case Notification::Kind::message_tally:
+      break;  // Replication has handled them
+    case Notification::Kind::traced:
+      shared.tracer().on_report(notification.text);
+      break;
+  }
+}
+
 }  // namespace
 
 void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
@@ -58,74 +130,7 @@ void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_v
 
 void Notifier::receive(ClusterObserver& observer) {
   for (const Notification& notification : replication_.take_notifications()) {
-    switch (notification.kind) {
-      case Notification::Kind::message:
-      case Notification::Kind::shard_message:
-      case Notification::Kind::messages_lost:
-        on_pubsub_notification(exec_.pubsub(), notification);
-        break;
-      case Notification::Kind::filled:
-        shared_.router().waits().wake(filled_database(notification), notification.subject);
-        break;
-      case Notification::Kind::turn_report:
-      case Notification::Kind::turn_offer:
-        shared_.router().waits().receive(notification);
-        break;
-      case Notification::Kind::search_job:
-        shared_.search_service().receive(notification);
-        break;
-      case Notification::Kind::question:
-      case Notification::Kind::question_in_database:
-        observer.on_explain(notification);
-        break;
-      case Notification::Kind::report:
-        shared_.node_queries().on_answer(notification);
-        break;
-      case Notification::Kind::hot_keys:
-        observer.on_hot_keys(notification);
-        break;
-      case Notification::Kind::backlog_read:
-      case Notification::Kind::barrier:
-      case Notification::Kind::slowlog:
-      case Notification::Kind::monitor:
-      case Notification::Kind::monitor_line:
-      case Notification::Kind::followers:
-      case Notification::Kind::keyspace:
-      case Notification::Kind::client_action:
-      case Notification::Kind::link_status:
-      case Notification::Kind::link_hold:
-      case Notification::Kind::dismissal:
-        observer.on_cluster_wide(notification);
-        break;
-      case Notification::Kind::disk_level:
-        on_disk_notification(storage_, observer, notification);
-        break;
-      case Notification::Kind::fsync:
-        answer_fsync(runtime_, storage_, shared_, notification);
-        break;
-      case Notification::Kind::kill_reruns:
-        answer_kill_reruns(runtime_, shared_, notification);
-        break;
-      case Notification::Kind::subscriptions:
-      case Notification::Kind::subscriptions_sync:
-        shared_.subscribers().receive(notification);
-        break;
-      case Notification::Kind::filter_lease:
-        shared_.message_filter().receive(notification);
-        break;
-      case Notification::Kind::scripts:
-      case Notification::Kind::scripts_sync:
-        shared_.scripts().receive(notification);
-        break;
-      case Notification::Kind::ordered_message:
-      case Notification::Kind::message_clock:
-      case Notification::Kind::messages_skipped:
-      case Notification::Kind::message_tally:
-        break;  // Replication has handled them
-      case Notification::Kind::traced:
-        shared_.tracer().on_report(notification.text);
-        break;
-    }
+    dispatch_notification(runtime_, storage_, exec_, shared_, observer, notification);
   }
 }
 
