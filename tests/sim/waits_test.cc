@@ -209,15 +209,13 @@ TEST_CASE("waits: a client that waits outlives a primary that falls silent", "[s
   CHECK(got(bench.waiter, "a"));
 }
 
-TEST_CASE("waits: a key whose primary doesn't know of the wait is found by a look", "[sim]") {
+TEST_CASE("waits: a new primary learns of a wait without the periodic poll", "[sim]") {
   WaitBench bench;
   const std::string key = bench.far_key();
   REQUIRE(bench.ask(bench.waiter, "BLPOP " + key + " 0").empty());
   bench.world.machine(1).stop_cleanly();
   bench.run(100 * kUsPerMs);
   REQUIRE(bench.ask(bench.beside, "RPUSH " + key + " a") == ":1\r\n");
-  REQUIRE(bench.waiter.received.empty());
-  bench.run(kUsPerSecond);
   CHECK(got(bench.waiter, "a"));
 }
 

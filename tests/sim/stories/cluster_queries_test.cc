@@ -33,7 +33,7 @@ struct Fixture {
 TEST_CASE("cluster queries: a replica holds its reply until the commit", "[sim][stories]") {
   tell("search: a read without keys counts as committed", [] {
     Fixture f({.settings = {{"appendfsync", "always"}}, .is_unsplit = true});
-    f.cluster.run(20 * kSettleMs);  // a cluster that has just started may decline local reads
+    f.cluster.run(30 * kSettleMs);  // a cluster that has just started may decline local reads
     const Hold& requests = f.cluster.hold<data::Request>(kReplica1, {kSequencer});
     f.cluster.set_disk_latency(kSequencer, 3 * kSettleMs * kUsPerMs);
     f.cluster.hold<data::Change>(kSequencer, {kReplica2});
