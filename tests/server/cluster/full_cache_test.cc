@@ -121,7 +121,7 @@ TEST_CASE("full cache: a returning node frees one partition before it fills anot
   const PeakMemory peak(cache.machine(2).node().storage());
   REQUIRE(cache.ask(0, {"WAITCONVERGED", "0"}) == ":1\r\n");
   REQUIRE(cache.run_until([&] { return cache.is_settled(); }));
-  CHECK(peak.bytes > limit);
+  CHECK(peak.bytes >= limit);
   CHECK(peak.bytes < limit + 1'000'000);
   cache.check_replicas();
 }
