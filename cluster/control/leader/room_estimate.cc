@@ -68,6 +68,15 @@ std::vector<bool> partitions_after(const topology::ClusterMap& map,
   return planned;
 }
 
+// No replica can report the partition's size, so it counts as empty until one returns.
+bool is_unmeasured(const topology::ClusterMap& map, const topology::Partition& partition) {
+  const auto is_down = [&map](NodeNumber node) {
+    return map.find(node)->state == topology::MemberState::down;
+  };
+  return std::ranges::all_of(partition.replicas, is_down) && !must_move(map, partition) &&
+         !QUORIS_PLANTED("healing: a partition of unknown size moves");
+}
+
 }  // namespace
 
 std::string describe_shortages(const topology::ClusterMap& map, const RoomShortages& shortages) {
@@ -241,6 +250,9 @@ RoomEstimate::Fitting RoomEstimate::close_until_fitting(bool defers_balancing) c
 }
 
 RoomShortages RoomEstimate::trim(std::vector<topology::PlaceStep>& batch) const {
+  std::erase_if(batch, [this](const topology::PlaceStep& step) {
+    return is_unmeasured(map_, *map_.find(step.partition));
+  });
   if (is_ample_) return {};
   RoomShortages shortages;
   std::vector<topology::PlaceStep> kept;

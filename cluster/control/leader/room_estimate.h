@@ -48,7 +48,8 @@ class RoomEstimate {
   // balancing if that lets more replicas leave the members that must give them up.
   [[nodiscard]] Fitting fit_plan() const;
 
-  // Removes the moves that don't fit before their receivers have given other replicas away.
+  // Removes the moves that don't fit before their receivers have given other replicas away,
+  // and those of partitions whose replicas are all down.
   RoomShortages trim(std::vector<topology::PlaceStep>& batch) const;
 
  private:

@@ -174,6 +174,26 @@ TEST_CASE("move guard: a partition regains its majority even without room", "[co
   CHECK(cluster.map.partitions[0].replicas == nodes({1, 4, 5}));
 }
 
+TEST_CASE("move guard: a partition whose replicas are all down doesn't count as empty",
+          "[control]") {
+  fails_with("healing: a partition of unknown size moves");
+  Healing cluster("aaaaaaa", 16);
+  fill_nodes(cluster, kStored, 50 * kMb);
+  const auto is_elsewhere = [](const topology::Partition& one) {
+    return !topology::contains(one.replicas, node(1));
+  };
+  const auto found = std::ranges::find_if(cluster.map.partitions, is_elsewhere);
+  const auto index = static_cast<size_t>(found - cluster.map.partitions.begin());
+  const std::vector<NodeNumber> replicas = found->replicas;
+  cluster.do_moves_end = false;
+  for (const NodeNumber lost : replicas) cluster.kill(raw(lost));
+  cluster.run(1);
+  cluster.must(topology::SetDeparting{
+      .member = {.number = replicas[0], .boot = BootNumber{1}, .version = cluster.map.version}});
+  cluster.run(5);
+  CHECK_FALSE(cluster.map.partitions[index].is_moving());
+}
+
 TEST_CASE("move guard: a split waits for memory, and outlasts a death", "[control]") {
   fails_with("split: it begins without memory");
   fails_with("split: a death cancels it for good");
