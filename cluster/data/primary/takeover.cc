@@ -241,7 +241,7 @@ void Takeover::take(const Choice& choice) {
   phase_ = Phase::fetching;
   source_ = choice.best;
   context_.peers().send(source_, Fetch{.where = {.partition = index_, .epoch = entry_.epoch},
-                                       .request = replica_.begin_fetch(),
+                                       .request = replica_.begin_fetch(source_),
                                        .of = choice.position,
                                        .state = replica_.state(),
                                        .keys = context_.replica_store().size(index_)});

@@ -97,6 +97,7 @@ void Replica::persist_state(bool drops_parts) {
 void Replica::leave_stream(Epoch epoch) {
   leave_resync();
   mismatch_.reset();
+  fetch_source_.reset();
   awaits_room_ = false;
   epoch_ = epoch;
   is_in_sync_ = false;
@@ -209,8 +210,9 @@ void Replica::begin_epoch(Epoch epoch) {
   persist_state(was_partial);
 }
 
-uint64_t Replica::begin_fetch() {
+uint64_t Replica::begin_fetch(NodeNumber source) {
   leave_resync();
+  fetch_source_ = source;
   asked_us_ = context_.now_us();
   awaits_room_ = false;
   return ++request_ | memory_flags();

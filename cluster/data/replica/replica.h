@@ -93,7 +93,7 @@ class Replica {
   // Begins the epoch with this replica's data. Only the primary calls it.
   void begin_epoch(Epoch epoch);
   // Prepares a new primary to copy a more up-to-date replica. Returns the request number.
-  uint64_t begin_fetch();
+  uint64_t begin_fetch(NodeNumber source);
 
   // Returns the time of the last resync request or message.
   [[nodiscard]] uint64_t heard_us() const {
@@ -284,6 +284,7 @@ class Replica {
   std::optional<ScrubMismatch> mismatch_;
   uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
+  std::optional<NodeNumber> fetch_source_;  // of this epoch's latest fetch
   bool awaits_room_ = false;  // position reports ask only for the size of the primary's replica
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
   std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends

@@ -73,6 +73,11 @@ void Replica::retry_later() {
   leave_resync();
   ++request_;
   asked_us_ = context_.now_us() + kStagingRetryUs;
+  // The source of a fetch has the data already, so its takeover needs no disk space.
+  if (const auto source = std::exchange(fetch_source_, std::nullopt);
+      source && !QUORIS_PLANTED("data: a primary that can't stage a fetch keeps its partition")) {
+    context_.parts().propose_primary(where(), *source);
+  }
 }
 
 void Replica::on_disk_error(const Error& error) {

@@ -44,7 +44,8 @@ Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
       .waiting_bytes_max = waiting_bytes,
       .resyncs = resyncs,
       .disk = disk,
-      .directory = "data"});
+      .directory = "data",
+      .propose_primary = [this](PartitionEpoch, NodeNumber node) { proposed.push_back(node); }});
   replicator.emplace(*parts, partitions);
   for (uint16_t i = 1; i <= kMembers; ++i) {
     topology::Member member;

@@ -102,6 +102,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   BootNumber addressed{1};                 // this node's process that others speak to
   size_t drained = 0;                      // partitions that came to rest to be given away
   size_t moved = 0;                        // ... whose newcomers may take over
+  std::vector<NodeNumber> proposed;        // as primaries instead of this node
   bool names_keys = false;                 // keys_of() knows the keys of "GET key..."
   std::function<void(topology::ClusterMap&)> edit_map;  // called by begin_epoch(), if set
   std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };

@@ -278,6 +278,17 @@ TEST_CASE("staging: a full or failing disk leaves the old data until it recovers
   pair.finish();
 }
 
+TEST_CASE("staging: a new primary that can't stage a fetch proposes its source", "[data]") {
+  fails_with("data: a primary that can't stage a fetch keeps its partition");
+  Pair pair;
+  pair.fill("new");
+  pair.env.disk().set_capacity(100'000);
+  pair.sender.begin_epoch(kThird, kAll);
+  pair.receiver.begin_epoch(kSelf, kAll);
+  for (int i = 0; i < 60; ++i) pair.exchange();
+  CHECK(pair.receiver.proposed == std::vector{kSecond});
+}
+
 TEST_CASE("staging: resyncs and joins wait for the log's fsync", "[data]") {
   Pair pair(GENERATE(size_t{0}, kKeys));
   pair.fill("new", 2'000);
