@@ -131,6 +131,8 @@ class Control final : private raft::StorageOwner {
   // Returns null until the node has joined.
   [[nodiscard]] const membership::Gossip* gossip() const { return gossip_.get(); }
 
+  [[nodiscard]] uint64_t now_us() const { return context_.now_us(); }
+
   [[nodiscard]] const raft::Raft* raft() const { return raft_.get(); }
 
   [[nodiscard]] const raft::RaftStorage* storage() const { return storage_.get(); }
@@ -225,8 +227,6 @@ class Control final : private raft::StorageOwner {
   void on_storage_recovered() override;
 
   // --- a turn
-  [[nodiscard]] uint64_t now_us() const { return context_.now_us(); }
-
   template <class Message>
   void dispatch(const bus::Sender& from, const Message& message);
   [[nodiscard]] Status on_health_message(const bus::Sender& from, bus::Words words);

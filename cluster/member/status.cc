@@ -134,6 +134,7 @@ MemberDetails Member::details(NodeNumber member) const {
     show_redundancy(status.counts().redundancy, details);
     return details;
   }
+  if (heard != nullptr && heard->is_down()) details.down_us = control_->now_us() - heard->since_us;
   if (const auto left_us = control_->granted_left_us(member)) {
     details.lease_left_ms = *left_us / kUsPerMs;
   }

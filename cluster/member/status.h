@@ -82,6 +82,7 @@ struct MemberDetails {
   // True if a takeover on the member is waiting because replicas may have lost acknowledged writes.
   bool has_damaged_replicas = false;
   bool is_loading = false;  // the member has been reading its data from disk for some time
+  uint64_t down_us = 0;     // for how long this node has seen the member down
 };
 
 // --- links --------------------------------------------------------------------------------------

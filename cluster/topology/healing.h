@@ -19,6 +19,10 @@ inline constexpr std::string_view kHealAfterSetting = "heal-after";
 inline constexpr std::string_view kForgetAfterSetting = "forget-after";
 inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 
+// How long a member must be down before a newcomer replaces it. Shorter: a restart during a join
+// copies data in vain. Longer: each step of a machine replacement takes longer.
+inline constexpr uint64_t kReplaceAfterUs = 10'000'000;
+
 [[nodiscard]] uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting);
 
 // The node has a replica, or is receiving one.

@@ -67,7 +67,7 @@ bool Healer::expects_replacement(const HealingFacts& facts) const {
   const topology::ClusterMap& map = facts.map;
   const auto may_replace = [&map](NodeNumber node) { return may_replace_member(map, node); };
   const auto is_due_soon = [&](NodeNumber node) {
-    return facts.view.look(node).down_us < kReplaceAfterUs + kHealingRetryUs &&
+    return facts.view.look(node).down_us < topology::kReplaceAfterUs + kHealingRetryUs &&
            holds_replicas(map, node);
   };
   return std::ranges::any_of(newcomers_, may_replace) &&
@@ -117,7 +117,7 @@ std::vector<topology::MapChange> Healer::vacate_dead(const HealingFacts& facts) 
   const topology::ClusterMap& map = facts.map;
   std::vector<NodeNumber> replacements = newcomers_;
   std::erase_if(replacements, [&map](NodeNumber node) { return !may_replace_member(map, node); });
-  std::vector<NodeNumber> replaced = dead_members(facts, kReplaceAfterUs);
+  std::vector<NodeNumber> replaced = dead_members(facts, topology::kReplaceAfterUs);
   replaced.resize(std::min(replaced.size(), replacements.size()));
   // All go together, because a move waits for every replica that stays.
   std::vector<NodeNumber> due = replaced;

@@ -28,10 +28,6 @@ struct HealingFacts {
 
 class Healer {
  public:
-  // How long a member must be down before a newcomer replaces it. Shorter: a restart during a join
-  // copies data in vain. Longer: each step of a machine replacement takes longer.
-  static constexpr uint64_t kReplaceAfterUs = 10'000'000;
-
   [[nodiscard]] std::vector<topology::MapChange> decide(const HealingFacts& facts);
 
   // A newcomer is about to replace a member. Balancing would fill it with the wrong partitions.

@@ -246,8 +246,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::warning,
      .scope = ConditionScope::view,
      .cause = "a member is down, stale or suspect",
-     .remedy = "Start or replace the node, or let a spare take over after `heal-after`. If it is "
-               "stale, check its clock and its disk."},
+     .remedy = "Start the node, or add a new one to replace it. If it is stale, check its clock "
+               "and its disk."},
     {.id = Condition::member_degraded,
      .name = "member-degraded",
      .severity = Severity::warning,

@@ -32,9 +32,14 @@ bool take_verdict(const resp::Value& info, StatusFindings& report) {
     const std::string field = fmt::format("condition{}", i);
     const std::string line = info_field(info, field);
     if (line.empty()) return true;
+    if (!info_field(info, field + "_caused_by").empty()) continue;
     const std::string severity = info_attribute(line, "severity");
     const std::string text = info_field(info, field + "_text");
     if (severity != "notice") report.problems.push_back(text);
+    for (const char* const part : {"_effect", "_next"}) {
+      std::string sentences = info_field(info, field + part);
+      if (!sentences.empty()) report.details.push_back(std::move(sentences));
+    }
     std::string advice =
         fmt::format("{} {}: {}{}", severity, info_attribute(line, "name"),
                     severity == "notice" ? text + ". " : "", info_field(info, field + "_remedy"));

@@ -18,6 +18,7 @@
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
+#include "server/admin/verdict/absent_members.h"
 #include "server/admin/verdict/loss_conditions.h"
 #include "server/admin/verdict/node_conditions.h"
 #include "server/routing/shared_data.h"
@@ -35,11 +36,10 @@ void add_member_state(const ClusterView& view, size_t index, Verdict& verdict) {
   const topology::Member& member = view.map().members[index];
   const member::DisplayState state = view.statuses[index].state;
   if (is_vacated(view.map(), member) && !holds_replicas(view.map(), member.number)) return;
-  if (state != alive) {
-    const bool is_planned = state == joining || state == leaving;
-    verdict.add(is_planned ? Condition::not_settled : Condition::member_down,
+  if (state == joining || state == leaving) {
+    verdict.add(Condition::not_settled,
                 fmt::format("{} is {}", member.name, member::name_of(state)));
-  } else if (topology::is_degraded(view.map(), member.number)) {
+  } else if (state == alive && topology::is_degraded(view.map(), member.number)) {
     verdict.add(Condition::member_degraded,
                 fmt::format("{} is DEGRADED ({})", member.name,
                             name_of(topology::degradation_of(view.map(), member.number))));
@@ -137,7 +137,8 @@ std::string unsettled_cause(const topology::ClusterMap& map, const PlanStatus& s
   return "see NODES and CLUSTER PLAN";
 }
 
-void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict& verdict) {
+void add_plan(const ClusterView& view, const PlanStatus& shown, Verdict& verdict) {
+  const topology::ClusterMap& map = view.map();
   const topology::SplitStatus split = topology::split_status(map);
   if (!split.detail.empty() && split.state != "unsplit") {
     verdict.add(Condition::splitting,
@@ -151,43 +152,51 @@ void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict&
   const uint64_t behind = state.behind.value_or(0);
   const size_t to_move = shown.plan.moving + shown.plan.moves.size();
   const size_t to_transfer = shown.plan.handovers.size();
-  if (state.down + behind + to_move + to_transfer > 0) {
-    verdict.add(Condition::not_settled,
-                fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
-                            "primaries to transfer: {}; {})",
-                            state.down, behind, to_move, to_transfer,
-                            shown.moves.is_paused ? "rebalancing is paused" : "see CLUSTER PLAN"));
-  } else if (!verdict.has(Condition::splitting)) {
-    verdict.add(Condition::not_settled,
-                fmt::format("not settled ({})", unsettled_cause(map, shown)));
-  }
+  const bool has_counts = state.down + behind + to_move + to_transfer > 0;
+  if (!has_counts && verdict.has(Condition::splitting)) return;
+  const std::string why =
+      has_counts ? fmt::format(
+                       "replicas down: {}, partitions behind: {}, to move: {}, "
+                       "primaries to transfer: {}; {}",
+                       state.down, behind, to_move, to_transfer,
+                       shown.moves.is_paused ? "rebalancing is paused" : "see CLUSTER PLAN")
+                 : unsettled_cause(map, shown);
+  ActiveCondition& added =
+      verdict.add(Condition::not_settled, fmt::format("not settled ({})", why));
+  if (do_absences_explain_plan(view, shown)) blame_absence(added);
 }
 
-void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& verdict) {
+void add_replication(Modules& node, const ClusterView& view, Verdict& verdict) {
   const member::Replication& replication = node.shared_data->replication();
   for (const member::PeerProgress& progress : replication.peer_progress()) {
-    const topology::Member* const peer = map.find(progress.node);
+    const topology::Member* const peer = view.map().find(progress.node);
     if (peer == nullptr || !progress.is_linked) continue;
     // This also covers members before 0.5.0, which report no conditions.
     if (progress.is_full && !node.storage.memory_limit().eviction_rule())
       verdict.add(memory_full_condition(node), {}, peer->name);
     if (progress.lag_us <= kReplicaLagMaxUs) continue;
-    verdict.add(Condition::replica_lagging, fmt::format("the replicas on {} are {} ms behind",
-                                                        peer->name, progress.lag_us / kUsPerMs));
+    ActiveCondition& lagging = verdict.add(
+        Condition::replica_lagging,
+        fmt::format("the replicas on {} are {} ms behind", peer->name, progress.lag_us / kUsPerMs));
+    if (is_absent(view, peer->number)) blame_absence(lagging);
   }
   if (replication.transaction_stats().prepare_age_seconds > kUndecidedTransactionMaxS)
     verdict.add(Condition::transaction_stuck);
 }
 
-void add_healing(const topology::ClusterMap& map, Verdict& verdict) {
+void add_healing(const ClusterView& view, Verdict& verdict) {
+  const topology::ClusterMap& map = view.map();
   for (const topology::Member& member : map.members) {
     if (!member.departs && is_excluded(map, member.number)) {
       verdict.add(Condition::member_vacated,
                   member.name + " gets no replicas until it has worked for `heal-after`");
     }
     if (!is_vacated(map, member)) continue;
-    verdict.add(Condition::member_vacated,
-                member.name + " is vacated, and blocks splits and FAILOVER while it is listed");
+    ActiveCondition& vacated =
+        verdict.add(Condition::member_vacated,
+                    member.name + " is vacated, and blocks splits and FAILOVER while it is listed");
+    vacated.next = outlook_of_vacated(map, member);
+    if (is_absent(view, member.number)) blame_absence(vacated);
   }
   // Without a further member, neither setting has an effect.
   const bool is_unset = map.find_setting(topology::kHealAfterSetting) == nullptr &&
@@ -216,10 +225,11 @@ void add_cluster_conditions(Modules& node, Verdict& verdict) {
   add_loss_conditions(map, node.runtime.values(), verdict);
   add_availability(view, shown, verdict);
   add_redundancy(map, shown, verdict);
-  add_plan(map, shown, verdict);
+  add_plan(view, shown, verdict);
   if (node.shared_data != nullptr && node.shared_data->has_begun())
-    add_replication(node, map, verdict);
-  add_healing(map, verdict);
+    add_replication(node, view, verdict);
+  add_healing(view, verdict);
+  add_absent_members(view, shown, verdict);
   advise_split(view, verdict);
 }
 

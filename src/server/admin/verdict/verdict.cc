@@ -24,10 +24,10 @@ auto display_rank(const ActiveCondition& condition) {
                    std::ranges::find(rows, condition.name, &ConditionRow::name) - rows.begin());
 }
 
-void insert_condition(std::vector<ActiveCondition>& all, ActiveCondition added) {
-  if (std::ranges::find(all, added) != all.end()) return;
+ActiveCondition& insert_condition(std::vector<ActiveCondition>& all, ActiveCondition added) {
+  if (const auto same = std::ranges::find(all, added); same != all.end()) return *same;
   const auto place = std::ranges::upper_bound(all, display_rank(added), {}, &display_rank);
-  all.insert(place, std::move(added));
+  return *all.insert(place, std::move(added));
 }
 
 bool are_keys_blocked_by_script(Modules& node) {
@@ -42,21 +42,21 @@ bool are_keys_blocked_by_script(Modules& node) {
 
 }  // namespace
 
-void Verdict::add(Condition condition, std::string_view detail, std::string_view peer) {
+ActiveCondition& Verdict::add(Condition condition, std::string_view detail, std::string_view peer) {
   const ConditionRow& row = condition_row(condition);
   if (row.is_unavailable && peer.empty()) is_unavailable = true;
-  insert_condition(conditions,
-                   {.name = std::string(row.name),
-                    .severity = row.severity,
-                    .node = std::string(row.scope == ConditionScope::cluster ? "" : peer),
-                    .detail = in_one_line(detail.empty() ? row.cause : detail),
-                    .remedy = row.remedy});
+  return insert_condition(conditions,
+                          {.name = std::string(row.name),
+                           .severity = row.severity,
+                           .node = std::string(row.scope == ConditionScope::cluster ? "" : peer),
+                           .detail = in_one_line(detail.empty() ? row.cause : detail),
+                           .remedy = row.remedy});
 }
 
-void Verdict::add(const ReportedCondition& reported, std::string_view peer) {
+ActiveCondition& Verdict::add(const ReportedCondition& reported, std::string_view peer) {
   if (const ConditionRow* const row = find_condition(reported.name))
     return add(row->id, reported.detail, peer);
-  insert_condition(
+  return insert_condition(
       conditions, {.name = in_one_line(reported.name),
                    .severity = std::min(Severity{reported.severity}, Severity::critical),
                    .node = std::string(peer),

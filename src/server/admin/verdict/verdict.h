@@ -20,6 +20,10 @@ struct ActiveCondition {
   std::string node{};  // the other member that it is about; empty for this node or the cluster
   std::string detail{};
   std::string_view remedy{};
+  // The name of the condition that explains this one. Views for people show only that condition.
+  std::string_view caused_by{};
+  std::string effect{};  // full sentences on what this means for clients; may be empty
+  std::string next{};    // the same on what the cluster will do, and when
 
   // The detail, after the other member's name if there is one.
   [[nodiscard]] std::string text() const { return node.empty() ? detail : node + ": " + detail; }
@@ -31,9 +35,11 @@ struct Verdict {
   std::vector<ActiveCondition> conditions{};  // the most severe first
   bool is_unavailable = false;
 
-  // Both keep the order, and drop duplicates. An empty detail stands for the row's cause.
-  void add(Condition condition, std::string_view detail = {}, std::string_view peer = {});
-  void add(const ReportedCondition& reported, std::string_view peer);
+  // Both keep the order, and drop duplicates. An empty detail stands for the row's cause. The
+  // result is valid until the next call.
+  ActiveCondition& add(Condition condition, std::string_view detail = {},
+                       std::string_view peer = {});
+  ActiveCondition& add(const ReportedCondition& reported, std::string_view peer);
 
   [[nodiscard]] bool is_green() const {
     return conditions.empty() || conditions.front().severity == Severity::notice;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <set>
+#include <utility>
 
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
@@ -21,6 +22,12 @@ void write_condition_samples(const Scrape& scrape, MetricWriter& out) {
   }
 }
 
+// The fields that a condition has only if they are not empty.
+std::array<std::pair<std::string_view, std::string_view>, 3> explanations_of(
+    const ActiveCondition& each) {
+  return {{{"caused_by", each.caused_by}, {"effect", each.effect}, {"next", each.next}}};
+}
+
 constexpr auto kVerdictMetrics = std::to_array<Metric>({
     {.name = "quoris_condition",
      .help = "Is 1 for each active condition of this node or its cluster.",
@@ -38,6 +45,9 @@ void write_conditions_section(Modules& node, InfoWriter& out) {
     out.line("condition{}:name={},severity={}", i, each.name, severity_name(each.severity));
     out.line("condition{}_text:{}", i, each.text());
     out.line("condition{}_remedy:{}", i, each.remedy);
+    for (const auto& [field, text] : explanations_of(each)) {
+      if (!text.empty()) out.line("condition{}_{}:{}", i, field, text);
+    }
   }
 }
 
@@ -52,6 +62,9 @@ void write_verdict_status(Modules& node, JsonWriter& out) {
     out.text("severity", severity_name(each.severity));
     out.text("text", each.text());
     out.text("remedy", each.remedy);
+    for (const auto& [field, text] : explanations_of(each)) {
+      if (!text.empty()) out.text(field, text);
+    }
     out.end_object();
   }
   out.end_array();
