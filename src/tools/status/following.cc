@@ -23,13 +23,16 @@ void describe_followers(const resp::Value& info, StatusFindings& report) {
     const auto number = [&line](const char* name) {
       return parse_uint64(info_attribute(line, name)).value_or(0);
     };
-    const std::string address = format_host_port(
-        {.host = info_attribute(line, "ip"), .port = static_cast<uint16_t>(number("port"))});
+    const HostPort address{.host = info_attribute(line, "ip"),
+                           .port = static_cast<uint16_t>(number("port"))};
+    std::string label = info_field(info, fmt::format("follower{}_name", i));
+    if (!label.empty()) label += " at ";
+    label += address.port == 0 ? address.host : format_host_port(address);  // a tool has no port
     if (info_attribute(line, "state") != "online") {
-      report.details.push_back(fmt::format("follower {}: full sync", address));
+      report.details.push_back(fmt::format("follower {}: full sync", label));
       continue;
     }
-    report.details.push_back(fmt::format("follower {}: {} behind", address,
+    report.details.push_back(fmt::format("follower {}: {} behind", label,
                                          counted(end - std::min(end, number("offset")), "byte")));
   }
 }

@@ -117,6 +117,10 @@ void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("connected_slaves", connected_slaves(node, port, followers.size(), members.size()));
   size_t index = 0;
   for (const FollowerStatus& one : followers) {
+    // Clients split a value that has a '=', and Sentinel reads all that begin with "slave".
+    std::string name = quote_for_display(one.name);
+    std::ranges::replace(name, '=', '_');
+    if (!one.name.empty()) out.line("follower{}_name:{}", index, name);
     out.line("slave{}:ip={},port={},state={},offset={},lag={}", index++, one.host, one.port,
              one.state_name(), one.acknowledged, one.silent_s);
   }
