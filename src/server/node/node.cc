@@ -283,7 +283,8 @@ void Node::reset_stats() {
 
 namespace {
 
-void sample_rates(NodeStats& stats, uint64_t now_us) {
+void sample_rates(NodeStats& stats, uint64_t requests, uint64_t now_us) {
+  stats.request_rate.sample(requests, now_us);
   stats.ops_rate.sample(stats.commands_processed, now_us);
   stats.input_rate.sample(stats.input_bytes, now_us);
   stats.output_rate.sample(stats.output_bytes, now_us);
@@ -296,7 +297,7 @@ void sample_rates(NodeStats& stats, uint64_t now_us) {
 void Node::tick() {
   NodeStats& stats = runtime_.stats();
   runtime_.refresh_time();
-  sample_rates(stats, static_cast<uint64_t>(runtime_.now_us()));
+  sample_rates(stats, client_requests(modules_), static_cast<uint64_t>(runtime_.now_us()));
   runtime_.hot_keys().tick(runtime_.env().clock.monotonic_ns() / kNsPerMs);
   storage_.resident_memory().tick();
   storage_.note_memory();

@@ -139,6 +139,7 @@ struct NodeStats {
   std::map<std::string, uint64_t, std::less<>> error_codes;
 
   InstantaneousRate ops_rate;
+  InstantaneousRate request_rate;  // without the commands that the console polls
   InstantaneousRate input_rate;
   InstantaneousRate output_rate;
   InstantaneousRate turn_rate;

@@ -105,7 +105,7 @@ member::NodeLoad own_load(Runtime& runtime, Storage& storage) {
   const SettingValues& values = runtime.values();
   member::NodeLoad load{.memory = storage.counted_memory(),
                         .maxmemory = values.maxmemory,
-                        .ops_per_s = runtime.stats().ops_rate.per_second()};
+                        .ops_per_s = runtime.stats().request_rate.per_second()};
   if (values.memory_limit == 0 || runtime.cluster() == nullptr ||
       !runtime.cluster()->supports(topology::Feature::client_limits)) {
     return load;

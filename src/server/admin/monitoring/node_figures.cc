@@ -1,5 +1,8 @@
 #include "server/admin/monitoring/node_figures.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "cluster/member/member.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/map/map_watch.h"
@@ -7,6 +10,19 @@
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
+namespace {
+
+// Returns the statistics of the commands that the console polls. HTTP logs in with HELLO.
+std::vector<const CommandStats*> polling_stats(Runtime& runtime) {
+  std::vector<const CommandStats*> found;
+  for (const char* const name : {"STATUS", "HOTKEYS", "EXPLAIN", "HELLO", "FT._LIST", "FT.INFO"}) {
+    if (const command::Command* const command = runtime.commands().find_original(name))
+      found.push_back(&runtime.stats().commands[command->stats_index]);
+  }
+  return found;
+}
+
+}  // namespace
 
 const std::string& shown_name(Modules& node) {
   return node.runtime.cluster() == nullptr ? node.runtime.node_id()
@@ -18,13 +34,22 @@ bool hears_majority(Modules& node) {
   return cluster != nullptr && (cluster->has_lease() || cluster->is_held_back());
 }
 
+uint64_t client_requests(Modules& node) {
+  uint64_t requests = node.runtime.stats().commands_processed;
+  for (const CommandStats* const polled : polling_stats(node.runtime)) requests -= polled->calls;
+  return requests;
+}
+
 Histogram client_latency(Modules& node) {
   Histogram all;
   const auto add = [&all](const std::unique_ptr<Histogram>& some) {
     if (some) all.add(*some);
   };
   if (node.runtime.cluster() == nullptr) {
-    for (const CommandStats& command : node.runtime.stats().commands) add(command.latency);
+    const std::vector<const CommandStats*> polled = polling_stats(node.runtime);
+    for (const CommandStats& command : node.runtime.stats().commands) {
+      if (command.latency && std::ranges::count(polled, &command) == 0) add(command.latency);
+    }
     return all;
   }
   for (const LevelCounts::Ends& reads : node.runtime.stats().levels.reads) add(reads.latency);

@@ -17,9 +17,12 @@ struct Modules;
 // The node hears a majority of its cluster. False: it runs alone.
 [[nodiscard]] bool hears_majority(Modules& node);
 
+// Counts the processed commands, except for those that the console polls.
+[[nodiscard]] uint64_t client_requests(Modules& node);
+
 // How long clients have waited, in nanoseconds. In a cluster: for requests on data, from their
 // beginning until their answer may leave, copies and all. Of a node that runs alone: as long as
-// its commands ran.
+// the commands ran that client_requests() counts.
 [[nodiscard]] Histogram client_latency(Modules& node);
 
 // All that is to be done by the map as it is. REQUIRES: the node is a member, `view` is its own.

@@ -124,7 +124,7 @@ void Recorder::add_own_event(EventKind kind, uint64_t count) {
 
 Recorder::Totals Recorder::read_totals() const {
   return {.at_ns = now_ns_,
-          .commands = node_.runtime.stats().commands_processed,
+          .commands = client_requests(node_),
           .errors = node_.runtime.stats().errors,
           .latency = client_latency(node_)};
 }

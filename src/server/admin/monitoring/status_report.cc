@@ -277,7 +277,7 @@ void write_figures(const Look& look, JsonWriter& out) {
   const NodeStats& stats = node.runtime.stats();
   out.name("stats");
   out.begin_object();
-  out.number("ops_per_s", stats.ops_rate.per_second());
+  out.number("ops_per_s", stats.request_rate.per_second());
   out.number("clients", node.connections.clients().count());
   out.number("memory", node.storage.counted_memory());
   out.number("maxmemory", node.runtime.values().maxmemory);
