@@ -60,8 +60,10 @@ struct Notification {
     search_job = 80,
     // Asks for bytes of the node's disk backlog.
     backlog_read = 51,
-    // `text` is the DiskLevel of `subject`; without a subject, a query. Needs Feature::disk_levels.
+    // `text` is the DiskLevel of `subject`. Needs Feature::disk_levels.
     disk_level = 55,
+    // The query of STATUS DISKS. Without Feature::disk_queries, it is a `disk_level` without subject.
+    disk_query = 56,
     // Asks a former client master how far it has dismissed its clients. Needs Feature::dismissals.
     dismissal = 90,
   };

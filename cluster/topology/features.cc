@@ -45,6 +45,7 @@ Release first_release_with(Feature feature) {
     case Feature::key_moves:
     case Feature::search:
       return {.major_number = 0, .minor_number = 5};
+    case Feature::disk_queries:
     case Feature::lasting_locks:
     case Feature::query_jobs:
     case Feature::query_settings:

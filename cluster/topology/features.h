@@ -22,6 +22,7 @@ enum class Feature : uint8_t {
   declarations,    // the cluster adopts the settings that its members are started with
   wait_turns,      // primaries order the blocked clients of all nodes
   disk_levels,     // members notify each other of full disks
+  disk_queries,    // STATUS DISKS has a notification of its own
   bundles,         // a forwarded pipeline is one request
   sentinel_ports,  // members announce their `sentinel-port`
   healing,         // the leader vacates dead members, and marks newcomers

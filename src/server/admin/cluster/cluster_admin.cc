@@ -16,7 +16,7 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   if (notification.kind == Kind::barrier) return answer_barrier(node_, notification);
   if (notification.kind == Kind::followers) return node_.followers->on_report(notification.text);
   if (notification.kind == Kind::backlog_read) return node_.disk_backlog->answer(notification);
-  if (notification.kind == Kind::disk_level) return answer_disk_query(node_, notification);
+  if (notification.kind == Kind::disk_query) return answer_disk_query(node_, notification);
   if (notification.kind == Kind::slowlog) return answer_slowlog_query(node_, notification);
   if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
   if (notification.kind == Kind::keyspace) return keyspace_.answer(notification);

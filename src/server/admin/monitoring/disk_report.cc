@@ -105,7 +105,10 @@ void reply_with_disks(NodeContext& context) {
     later.write([&answers](resp::ReplyWriter& reply) { write_disk_answers(reply, answers); });
   };
   NodeQueries& queries = node.shared_data->node_queries();
-  queries.ask(member::Notification::Kind::disk_level, {},
+  using Kind = member::Notification::Kind;
+  const bool has_own_kind =
+      supports(node.runtime.cluster()->map(), topology::Feature::disk_queries);
+  queries.ask(has_own_kind ? Kind::disk_query : Kind::disk_level, {},
               queries.serving_nodes(topology::Feature::disk_levels), ended);
 }
 

@@ -22,12 +22,12 @@ DbIndex filled_database(const Notification& notification) {
   return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
 }
 
-// With a subject, it reports that member's level. Without one, it is the query of STATUS DISKS.
+// In a cluster with a member of 0.5.0, one without a subject stands for a `disk_query`.
 void on_disk_notification(Storage& storage, ClusterObserver& observer,
                           const Notification& notification) {
-  const bool is_query = notification.subject.empty();
-  if (is_query) return observer.on_cluster_wide(notification);
-  storage.durability().space().receive(notification);
+  if (!notification.subject.empty()) return storage.durability().space().receive(notification);
+  observer.on_cluster_wide(
+      {.kind = Notification::Kind::disk_query, .subject = {}, .text = notification.text});
 }
 
 void answer_kill_reruns(Runtime& runtime, SharedData& shared, const Notification& question) {
@@ -78,6 +78,7 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
       break;
     case Notification::Kind::backlog_read:
     case Notification::Kind::barrier:
+    case Notification::Kind::disk_query:
     case Notification::Kind::slowlog:
     case Notification::Kind::monitor:
     case Notification::Kind::monitor_line:
