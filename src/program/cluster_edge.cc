@@ -55,6 +55,25 @@ Status check_databases(const ClusterEdge::Context& context) {
           context.directory.path(), names)};
 }
 
+Result<std::vector<topology::Setting>> functions_in(const std::string& path) {
+  const Result<std::string> file = net::read_file(path);
+  if (file) return server::functions_to_found_with(*file);
+  if (file.error().code == Errc::not_found) return std::vector<topology::Setting>();
+  return file.error();
+}
+
+// A new cluster would lack all functions. Refuses before anything is changed.
+Status check_functions(const std::string& directory) {
+  const std::string path = persistence::join(directory, persistence::kFunctionsName);
+  const Result<std::vector<topology::Setting>> functions = functions_in(path);
+  if (functions) return ok();
+  return Error{Errc::invalid_argument,
+               fmt::format("a cluster can't take the functions in {}: {}. Start the node without "
+                           "cluster-port, and delete libraries (FUNCTION DELETE). To leave out all "
+                           "functions, move the file away",
+                           path, functions.error().message)};
+}
+
 // What is said of a cluster where there is none would pass in silence.
 void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   std::string said;
@@ -161,6 +180,8 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
     const Result<bool> found = has_log_or_snapshot(context.disk, directory);
     if (!found) return found.error();
     has_own_data = *found;
+    const bool bootstraps = values.seeds.empty() && (!*kept || (*kept)->contacts.empty());
+    if (const Status fit = bootstraps ? check_functions(directory) : ok(); !fit) return fit.error();
   }
   if (has_own_data && (!values.seeds.empty() || (*kept && !(*kept)->contacts.empty()))) {
     return Error{
@@ -205,8 +226,8 @@ std::string ClusterEdge::functions_path() const {
 }
 
 std::vector<topology::Setting> ClusterEdge::own_functions() const {
-  const Result<std::string> file = net::read_file(functions_path());
-  return file ? server::functions_to_found_with(*file) : std::vector<topology::Setting>();
+  Result<std::vector<topology::Setting>> functions = functions_in(functions_path());
+  return functions ? *std::move(functions) : std::vector<topology::Setting>();
 }
 
 // A crash may have come right behind the founding, so each start looks.

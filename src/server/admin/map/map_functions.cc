@@ -1,5 +1,7 @@
 #include "server/admin/map/map_functions.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -149,7 +151,7 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
       await_members(context));
 }
 
-std::vector<Setting> functions_to_found_with(std::string_view payload) {
+Result<std::vector<Setting>> functions_to_found_with(std::string_view payload) {
   std::vector<Setting> found;
   size_t bytes = 0;
   const std::string error = Functions::read_texts(payload, [&](std::string_view code) {
@@ -159,10 +161,12 @@ std::vector<Setting> functions_to_found_with(std::string_view payload) {
     std::ranges::move(topology::function_settings(*name, code), std::back_inserter(found));
     return std::string();
   });
-  const bool is_good = error.empty() && bytes <= MapFunctions::kBytesMax &&
-                       found.size() <= topology::kFunctionSettingsMax;
-  if (!is_good) found.clear();
-  return found;
+  if (!error.empty()) return Error{Errc::corrupt, fmt::format("they can't be read ({})", error)};
+  if (bytes <= MapFunctions::kBytesMax && found.size() <= topology::kFunctionSettingsMax)
+    return found;
+  return Error{Errc::invalid_argument,
+               fmt::format("they have {} bytes in {} pieces, and the limits are {} and {}", bytes,
+                           found.size(), MapFunctions::kBytesMax, topology::kFunctionSettingsMax)};
 }
 
 }  // namespace quoris::server

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "cluster/topology/cluster_map.h"
 #include "resp/reply_writer.h"
 #include "script/libraries.h"
@@ -51,7 +52,8 @@ class MapFunctions {
 };
 
 // Converts a standalone node's libraries into map settings for a cluster that it bootstraps.
-// `payload` is in FUNCTION DUMP format. Returns none if it is unreadable or too large for the map.
-[[nodiscard]] std::vector<topology::Setting> functions_to_found_with(std::string_view payload);
+// `payload` is in FUNCTION DUMP format. Fails if it is unreadable or too large for the map.
+[[nodiscard]] Result<std::vector<topology::Setting>> functions_to_found_with(
+    std::string_view payload);
 
 }  // namespace quoris::server
