@@ -13,8 +13,9 @@ namespace {
 
 class KeyCommands {
  public:
-  KeyCommands(const SourceKey& key, ByteChain& out, const std::function<Status(size_t)>& flush)
-      : key_(key), type_(key.outline.type), bytes_(out), out_(out), flush_(flush) {}
+  KeyCommands(const SourceKey& key, std::string_view name, ByteChain& out,
+              const std::function<Status(size_t)>& flush)
+      : key_(key), name_(name), type_(key.outline.type), bytes_(out), out_(out), flush_(flush) {}
 
   Result<size_t> write(types::stream::Counters counters) {
     const Status done = type_ == Type::string ? write_string() : write_in_parts(counters);
@@ -38,7 +39,7 @@ class KeyCommands {
   Status write_string() {
     const bool expires = key_.expire_at_ms >= 0;
     out_.begin("SET", expires ? 4 : 2);
-    out_.word(key_.name);
+    out_.word(name_);
     bytes_.append(fmt::format("${}\r\n", key_.outline.size));
     Status done = for_each_part([this](const ValuePart& part) {
       bytes_.append(part.bytes);
@@ -57,7 +58,7 @@ class KeyCommands {
     const size_t growth = type_ == Type::stream ? 32 : 8;
     const bool is_transaction = type_ != Type::json && key_.outline.size <= kMultiBytesMax / growth;
     if (is_transaction) out_.command({"MULTI"});
-    loader::ValueCommands commands(key_.name, key_.expire_at_ms, key_.outline, out_, counters);
+    loader::ValueCommands commands(name_, key_.expire_at_ms, key_.outline, out_, counters);
     Status done = for_each_part([&commands](const ValuePart& part) { return commands.add(part); });
     commands.finish();
     if (is_transaction) out_.command({"EXEC"});
@@ -65,6 +66,7 @@ class KeyCommands {
   }
 
   const SourceKey& key_;
+  std::string_view name_;
   Type type_;
   ByteChain& bytes_;
   resp::CommandWriter out_;
@@ -87,8 +89,9 @@ void write_restore(const SourceKey& key, ByteChain& out) {
 
 Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
                               const std::function<Status(size_t)>& flush,
-                              types::stream::Counters counters) {
-  return KeyCommands(key, out, flush).write(counters);
+                              types::stream::Counters counters,
+                              std::optional<std::string_view> name) {
+  return KeyCommands(key, name.value_or(key.name), out, flush).write(counters);
 }
 
 }  // namespace quoris::tools

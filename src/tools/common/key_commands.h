@@ -7,6 +7,8 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
+#include <string_view>
 
 #include "base/byte_chain.h"
 #include "tools/keys/source_key.h"
@@ -20,9 +22,11 @@ namespace quoris::tools {
 void write_restore(const SourceKey& key, ByteChain& out);
 
 // Writes the commands of the value's own type, and returns their number. After each part,
-// `flush` gets the number of complete commands so far, and may empty `out`.
+// `flush` gets the number of complete commands so far, and may empty `out`. The value is written
+// under `name` if there is one.
 [[nodiscard]] Result<size_t> write_commands(
     const SourceKey& key, ByteChain& out, const std::function<Status(size_t)>& flush = nullptr,
-    types::stream::Counters counters = types::stream::Counters::written);
+    types::stream::Counters counters = types::stream::Counters::written,
+    std::optional<std::string_view> name = std::nullopt);
 
 }  // namespace quoris::tools

@@ -2,13 +2,15 @@
 //
 // A key is written again after a transient error or a lost connection, and with the commands of its
 // own type if the server refuses its RESTORE. A stream is written without its counters if the
-// server has none. Any other refusal ends the run, but see skip_refused_keys(). The client must
-// not be used otherwise between put() and settle().
+// server has none. Any other refusal ends the run, but see skip_refused_keys(). Hanging up on a value
+// above `client-query-buffer-limit` counts as a refusal. The client must not be used otherwise
+// between put() and settle().
 #pragma once
 
 #include <bitset>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,7 +29,8 @@ class KeyWriter {
   explicit KeyWriter(Client& client) : client_(client) {}
 
   // From now on a key that the server refuses (too large, no memory, no permission) is added to
-  // `left_out`, which outlives this, and no part of its value stays on the server. A server that
+  // `left_out`, which outlives this, and no part of its value stays on the server. The key keeps
+  // its old value, because a large collection that replaces one is built under another name. A server that
   // refuses MULTI or DEL but runs the commands behind it still ends the run.
   void skip_refused_keys(LeftOut& left_out) { left_out_ = &left_out; }
 
@@ -62,12 +65,19 @@ class KeyWriter {
     bool is_restore_refused = false;
     bool has_changed_key = false;
     bool is_repeated = false;
+    size_t hang_ups = 0;  // lost connections on which this was the largest unanswered key
+    // Only for a large collection that may be skipped: its own name, or a temporary one.
+    std::optional<std::string> built_as = {};
     Attempt attempt = {};
+
+    [[nodiscard]] bool is_staged() const { return built_as && *built_as != key.name; }
 
     [[nodiscard]] size_t bytes() const { return key.name.size() + key.bytes.size(); }
   };
 
   [[nodiscard]] Status advance(Connection& connection, bool settles);
+  [[nodiscard]] Status refuse_oversized(Connection& connection);
+  [[nodiscard]] Status choose_name(Connection& connection, Job& job) const;
   [[nodiscard]] Status send(Connection& connection, Job& job);
   [[nodiscard]] Status receive(Connection& connection, Job& job, size_t replies);
   [[nodiscard]] Status receive_oldest(Connection& connection);
