@@ -20,7 +20,7 @@ constexpr uint8_t kStreamOnly = 1;
 void greet(TestNode& node, Source& source) {
   source.accept();
   for (const std::string_view answer :
-       {"+PONG\r\n", "-ERR\r\n", "-ERR\r\n", "+OK\r\n", "+OK\r\n", "+OK\r\n"}) {
+       {"+PONG\r\n", "-ERR\r\n", "-ERR\r\n", "+OK\r\n", "+OK\r\n", "+OK\r\n", "-ERR\r\n"}) {
     source.say(node, answer);
   }
 }

@@ -39,7 +39,6 @@ struct Copying {
         request({"REPLCONF", "version", "9.0.0"});
     const std::string heard = source.heard();
     source.say(node, "+PONG\r\n-ERR what?\r\n-ERR no cluster\r\n+OK\r\n+OK\r\n-ERR what?\r\n");
-    if (heard == handshake) return source.heard();
     CHECK(heard == handshake + request({"HELLO"}));
     source.say(node, hello, 5);
     return source.heard();

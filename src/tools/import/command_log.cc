@@ -15,6 +15,7 @@
 #include "search/rows.h"
 #include "store/catalog_key.h"
 #include "tools/common/indexes.h"
+#include "types/json/path/older_filters.h"
 
 namespace quoris::tools::importing {
 
@@ -172,6 +173,9 @@ void CommandLog::take(const Words& words) {
   for (const std::string_view name : {"PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT"}) {
     if (command::is(words.front(), name)) return;
   }
+  // No file tells which RedisJSON has written it.
+  if (types::json::depends_on_filter_version(words))
+    left_out_.add(types::json::kVersionDependentWrite, words[1]);
   if (const auto translation = command::translate_source_command(words, true, major_version_)) {
     for (const Words& each : translation->commands) execute(each);
     return;

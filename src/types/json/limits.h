@@ -49,6 +49,8 @@ class Budget {
 
   [[nodiscard]] bool is_exceeded() const { return steps_ > kStepsMax && is_limited_; }
 
+  [[nodiscard]] bool is_replayed() const { return !is_limited_; }
+
   [[nodiscard]] size_t matches_max() const {
     return is_limited_ ? kMatchesMax : std::numeric_limits<uint32_t>::max();
   }

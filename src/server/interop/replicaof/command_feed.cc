@@ -12,6 +12,7 @@
 #include "command/args.h"
 #include "command/source_commands.h"
 #include "server/runtime/runtime.h"
+#include "types/json/path/older_filters.h"
 
 namespace quoris::server {
 
@@ -59,7 +60,7 @@ bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
 
 bool CommandFeed::is_plain(Words words) const {
   // Without producers, an XADD that names one is translated. A primary may ask to retry that XADD.
-  return !is_open_ && db_ < runtime_.client_databases() &&
+  return !is_open_ && db_ < runtime_.client_databases() && !may_differ_from_source(words) &&
          !command::translate_source_command(words, false, major_version_);
 }
 
@@ -80,6 +81,8 @@ std::optional<Parcel> CommandFeed::take(Words words) {
     Parcel parcel = close();
     return parcel.commands > 0 ? std::optional(std::move(parcel)) : std::nullopt;
   }
+  if (may_differ_from_source(words))
+    on_left_out_(std::string(types::json::kVersionDependentWrite), words[1]);
   const auto translation = command::translate_source_command(words, true, major_version_);
   return translation ? take_translated(*translation, words[1]) : take_command(words);
 }
@@ -133,6 +136,10 @@ std::optional<Parcel> CommandFeed::take_command(Words words) {
   parcel.add(words);
   if (may_wait) add_words(parcel, {"EXEC"});
   return parcel;
+}
+
+bool CommandFeed::may_differ_from_source(Words words) const {
+  return has_older_json_ && types::json::depends_on_filter_version(words);
 }
 
 void CommandFeed::select(Words words) {

@@ -52,6 +52,9 @@ class CommandFeed {
   // Some commands mean something else in newer versions of the source. 0: unknown.
   void set_major_version(uint64_t version) { major_version_ = version; }
 
+  // A write whose filter may mean something else in an older RedisJSON is run, but also reported.
+  void set_older_json(bool is_older) { has_older_json_ = is_older; }
+
   // Keys of the snapshot, too, may be in databases that there are not.
   [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
 
@@ -60,6 +63,7 @@ class CommandFeed {
   [[nodiscard]] std::optional<Parcel> take_translated(const command::Translation& translation,
                                                       std::string_view key);
   [[nodiscard]] std::string reason_against(const command::Command* command, Words words) const;
+  [[nodiscard]] bool may_differ_from_source(Words words) const;
   void select(Words words);
   [[nodiscard]] bool has_room() const;
   void open();
@@ -71,6 +75,7 @@ class CommandFeed {
   OnLeftOut on_left_out_;
   uint64_t db_ = 0;
   uint64_t major_version_ = 0;
+  bool has_older_json_ = false;
   // The transaction at hand.
   bool is_open_ = false;
   bool lies_apart_ = false;    // its keys are in several slots

@@ -66,6 +66,7 @@ void LinkHolder::make_replayer() {
       Applier::Events{
           .on_progress = [this] { advance(); }, .on_lost = on_lost, .on_refused = on_refused},
       [this](const std::string& kind, std::string_view name) { leave_out(kind, name, false); });
+  replayer_->set_older_json(has_older_json_);
 }
 
 void LinkHolder::tick() {
@@ -178,9 +179,11 @@ void LinkHolder::on_ended(const std::string& why) {
                        format_host_port(address_), why);
 }
 
-void LinkHolder::note_major_version(uint64_t version) {
-  major_version_ = version;
-  replayer_->set_major_version(version);
+void LinkHolder::note_version(uint64_t major_version, bool has_older_json) {
+  major_version_ = major_version;
+  has_older_json_ = has_older_json;
+  replayer_->set_major_version(major_version);
+  replayer_->set_older_json(has_older_json);
 }
 
 std::string LinkHolder::objection_to(const StreamPlace& offer, bool is_full) {

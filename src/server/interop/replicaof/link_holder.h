@@ -78,7 +78,7 @@ class LinkHolder final : private SourceLink::Taker {
 
   [[nodiscard]] bool is_through() override { return replayer_->is_idle() && !stream_.is_noting(); }
 
-  void note_major_version(uint64_t version) override;
+  void note_version(uint64_t major_version, bool has_older_json) override;
   [[nodiscard]] std::string objection_to(const StreamPlace& offer, bool is_full) override;
 
   [[nodiscard]] bool has_data_to_keep() override { return replayer_->has_data_to_keep(); }
@@ -152,6 +152,7 @@ class LinkHolder final : private SourceLink::Taker {
   // The source.
   SourceLink::Peer peer_;
   uint64_t major_version_ = 0;  // if HELLO has told it
+  bool has_older_json_ = false;
   uint64_t acknowledged_ = 0;
   std::optional<uint64_t> asked_at_;                // the source waits for the ACK of this offset
   std::deque<std::pair<uint64_t, int64_t>> pings_;  // offsets and times that are not applied yet

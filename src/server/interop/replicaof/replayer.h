@@ -86,6 +86,8 @@ class Replayer {
 
   void set_major_version(uint64_t version) { feed_.set_major_version(version); }
 
+  void set_older_json(bool is_older) { feed_.set_older_json(is_older); }
+
   // Sends what is stored, as far as there is room.
   void play();
   // Writes the current place into all markers, unless they have it.

@@ -19,6 +19,7 @@
 #include "server/interop/replicaof/staged_snapshot.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "types/json/path/older_filters.h"
 
 namespace quoris::server {
 
@@ -31,6 +32,12 @@ constexpr size_t kSourceAddressesMax = 16;
 constexpr size_t kLineMax = 4096;
 constexpr size_t kMarkSize = 40;
 constexpr size_t kHelloBytesMax = size_t{64} << 10;
+
+// Takes an element of HELLO's last field: "name", the name, "ver", the version, and more.
+bool is_older_json_module(const resp::Value& module) {
+  return module.items.size() >= 4 && module.items[1].text == "ReJSON" &&
+         types::json::has_older_filters(module.items[3].integer);
+}
 
 // Bounds a slice of loading in which the taker doesn't fill up: a large key, or skipped ones.
 constexpr size_t kStagedBlocksPerSlice = 32;
@@ -99,8 +106,8 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
   // expire, and breaks off. Redis answers with an error, which does no harm.
   greetings_.push_back({"REPLCONF", "version", "9.0.0"});
-  // No snapshot will tell the version, and the source may have failed over to a newer one.
-  if (!options_.from.id.empty()) greetings_.push_back({"HELLO"});
+  // No snapshot tells the modules' versions, and the source may have failed over to a newer one.
+  greetings_.push_back({"HELLO"});
   stream_ = transport.connect(options_.source, *this);
 }
 
@@ -315,7 +322,9 @@ void SourceLink::take_hello(std::string_view line) {
   const std::vector<resp::Value>& items = hello->items;
   if (items.size() >= 4 && items[1].text == "redis" && items[2].text == "version") {
     const std::string_view version = items[3].text;
-    taker_.note_major_version(parse_uint64(version.substr(0, version.find('.'))).value_or(0));
+    taker_.note_version(
+        parse_uint64(version.substr(0, version.find('.'))).value_or(0),
+        !peer_.is_quoris && std::ranges::any_of(items.back().items, &is_older_json_module));
   }
   hello_bytes_ = 0;
   end_greeting();

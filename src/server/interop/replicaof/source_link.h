@@ -60,8 +60,8 @@ class SourceLink final : private ConnectHandler {
     // All that it was given is applied.
     [[nodiscard]] virtual bool is_through() = 0;
 
-    // The source is a Redis of this version. Called only before a partial sync is requested.
-    virtual void note_major_version(uint64_t version) = 0;
+    // The source is a Redis of this version. See types/json/path/older_filters.h for the flag.
+    virtual void note_version(uint64_t major_version, bool has_older_json) = 0;
 
     // Returns why the answer to PSYNC is not acceptable, or nothing.
     [[nodiscard]] virtual std::string objection_to(const StreamPlace& offer, bool is_full) = 0;

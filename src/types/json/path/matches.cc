@@ -69,6 +69,11 @@ class Search {
     return for_each_item(value, [&](const Item& item) { return enter(item, rest); });
   }
 
+  [[nodiscard]] bool has_filtered_scalar() const { return has_filtered_scalar_; }
+
+  // From now on a filter on a scalar tests that scalar, instead of selecting nothing.
+  void test_scalars() { tests_scalars_ = true; }
+
  private:
   bool add(Value value) {
     return budget_.spend(position_ != nullptr ? depth_ : 1) && sink_(value, depth_);
@@ -109,7 +114,11 @@ class Search {
       case Segment::Type::filter:
         break;
     }
-    return !value.has_items() || for_each_item(value, [&](const Item& item) {
+    if (!value.has_items()) {
+      has_filtered_scalar_ = true;
+      return !tests_scalars_ || !holds(*segment.filter, value) || walk(value, rest);
+    }
+    return for_each_item(value, [&](const Item& item) {
       return !holds(*segment.filter, item.value) || enter(item, rest);
     });
   }
@@ -196,6 +205,8 @@ class Search {
   MatchSink sink_;
   uint32_t* position_;  // of the present value; null unless positions are wanted
   uint32_t depth_ = 0;
+  bool has_filtered_scalar_ = false;
+  bool tests_scalars_ = false;
 };
 
 }  // namespace
@@ -217,8 +228,13 @@ Checked<Matches> find_matches(Value root, Segments segments, Wanted wanted, Budg
     if (indexes > 0) matches.indexes.insert(matches.indexes.end(), position, position + indexes);
     return budget.spend(steps_of_count(value)) && matches.all.size() < stop;
   };
-  Search(root, budget, MatchSink(&take), wanted == Wanted::positions ? position : nullptr)
-      .walk(root, segments);
+  Search search(root, budget, MatchSink(&take), wanted == Wanted::positions ? position : nullptr);
+  search.walk(root, segments);
+  // RedisJSON propagates only writes that have selected a value, so this is an older one's.
+  if (budget.is_replayed() && matches.all.empty() && search.has_filtered_scalar()) {
+    search.test_scalars();
+    search.walk(root, segments);
+  }
   if (claim.is_refused()) return std::string(kNoMemoryForCommand);
   if (budget.is_exceeded()) return std::string(errors::kTooManySteps);
   if (matches.all.size() > budget.matches_max()) return std::string(errors::kTooManyMatches);

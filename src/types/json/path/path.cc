@@ -261,7 +261,7 @@ std::string Path::normalized() const {
   return (text.starts_with('.') ? "$" : "$.") + std::string(text);
 }
 
-bool Path::is_static() const {
+bool are_static(const std::vector<Segment>& segments) {
   return std::ranges::all_of(segments, [](const Segment& segment) {
     return !segment.is_recursive &&
            (segment.type == Segment::Type::name || segment.type == Segment::Type::index);

@@ -68,6 +68,9 @@ struct Filter {
   std::optional<Regex> regex = {};  // if the right side of =~ is a literal string
 };
 
+// Returns true if there are only single names and indexes, which match at most one value.
+[[nodiscard]] bool are_static(const std::vector<Segment>& segments);
+
 struct Path {
   std::string_view text = {};  // as the client sent it; the caller keeps these bytes alive
   bool is_legacy = false;
@@ -76,8 +79,7 @@ struct Path {
   // Returns the text in the form that starts with "$", as error messages show it.
   [[nodiscard]] std::string normalized() const;
 
-  // Returns true if the path has only single names and indexes.
-  [[nodiscard]] bool is_static() const;
+  [[nodiscard]] bool is_static() const { return are_static(segments); }
 };
 
 // Accepts arbitrary bytes. An error names its position.
