@@ -2,12 +2,10 @@
 
 /**
  * @typedef {"bad" | "warn" | "note" | "good"} Grade
- * @typedef {{grade: Grade, text: string, remedy?: string}} Finding
+ * @typedef {{grade: Grade, text: string, outlook?: string, remedy?: string}} Finding
  * @typedef {Record<string, any>} Status an answer of STATUS; any value may be null
  * @typedef {object} Past
  * @property {Status} [earlier] what the same node said some seconds ago
- * @property {Map<number, number>} [primaries] how many partitions each node was primary of when it
- *   was last seen alive
  */
 
 /** @type {Grade[]} */
@@ -18,62 +16,24 @@ const graded = (grade) => (text) => ({ grade, text });
 const [bad, warn, good, note] = ["bad", "warn", "good", "note"].map(graded);
 
 const named = (text) => visible(text, 40);
-const names = (nodes, last) =>
-  listed(
-    nodes.map((node) => named(node.id)),
-    last,
-  );
-const inState = (status, state) => status.nodes.filter((node) => node.state === state);
+const prose = (text) => visible(text.replaceAll("`", ""), 600);
 
 const GRADES = { critical: bad, warning: warn, notice: note };
 
-/** Each condition, and each remedy once. @param {Status} status */
+/** Each condition that no other one explains, and each remedy once. @param {Status} status */
 function* conditionFindings({ conditions, nodes }) {
   const advised = new Set();
-  for (const { name, severity, text, remedy } of conditions ?? []) {
+  for (const { name, severity, text, remedy, caused_by, effect, next } of conditions ?? []) {
+    if (caused_by) continue;
     const isName = nodes.some((node) => node.id === text.split(/[ :]/)[0]);
     const start = isName ? text[0] : text[0].toUpperCase();
     yield {
       ...GRADES[severity](`${visible(start + text.slice(1), 400)}.`),
-      remedy: advised.has(name) ? "" : visible(`${name}: ${remedy.replaceAll("`", "")}`, 400),
+      outlook: prose([effect, next].filter(Boolean).join(" ")),
+      remedy: advised.has(name) ? "" : prose(`${name}: ${remedy}`),
     };
     advised.add(name);
   }
-}
-
-/** What one more failure does. @param {Status} status */
-function risk(status) {
-  const left = status.nodes.filter((node) => node.state !== "down");
-  for (const [effect, what] of [
-    ["the cluster stops", "the cluster"],
-    ["some keys stop", status.cluster.partitions === 1 ? "all keys" : "some keys"],
-  ]) {
-    const needed = left.filter((node) => node.if_it_fails === effect);
-    if (needed.length === 0) continue;
-    if (needed.length === left.length) return ` One more failure stops ${what}.`;
-    return ` A failure of ${names(needed, "or")} stops ${what}.`;
-  }
-  // Null says that nothing stops; a program that doesn't know the field says nothing.
-  return left.every((node) => node.if_it_fails === null) ? " Tolerates 1 more failure." : "";
-}
-
-/** Who has taken over from the nodes that are down. @param {Status} status @param {Past} past */
-function takeovers(status, past) {
-  const gone = inState(status, "down");
-  if (gone.length === 0 || status.health === "healthy") return [];
-  const numbers = new Set(gone.map((node) => node.number));
-  const places = status.partitions ?? [];
-  const stuck = places.filter((place) => place.length === 0 || numbers.has(place[0])).length;
-  if (stuck > 0) {
-    return [note(`Partitions without a primary: ${count(stuck)} of ${count(places.length)}.`)];
-  }
-  if (places.length === 1) {
-    const primary = status.nodes.filter((node) => node.number === places[0][0]);
-    return [note(`The primary is ${names(primary)}.${risk(status)}`)];
-  }
-  const had = gone.reduce((sum, node) => sum + (past.primaries?.get(node.number) ?? 0), 0);
-  const theirs = `The ${had > 0 ? `${count(had)} ` : ""}partitions of ${names(gone)}`;
-  return [note(`${theirs} have other primaries.${risk(status)}`)];
 }
 
 /** Why the cluster has spare nodes. @param {Status} status */
@@ -82,7 +42,9 @@ function* spares({ cluster: { split, split_detail: why } }) {
 }
 
 /** @param {Status} status */
-function moves({ cluster }) {
+function moves({ cluster, conditions }) {
+  // The cause's own outlook has the progress.
+  if (conditions?.some((each) => each.name === "not-settled" && each.caused_by)) return [];
   const { under_way: running = 0, waiting = 0, paused, seconds_left: left } =
     cluster.rebalancing ?? {};
   const open = running + waiting;
@@ -144,7 +106,7 @@ function summary({ health, cluster, nodes, node, source, followers }) {
  * @returns {Finding[]}
  */
 function diagnose(status, past = {}) {
-  const shared = status.cluster ? [takeovers, spares, moves, failureDomains] : [];
+  const shared = status.cluster ? [spares, moves, failureDomains] : [];
   const looks = [conditionFindings, ...shared, answers, summary];
   const found = looks.flatMap((look) => [...look(status, past)]);
   if (found.length === 0) found.push(note("No status is available yet."));

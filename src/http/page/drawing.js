@@ -15,30 +15,46 @@ function shape(tag, attributes, text) {
   return made;
 }
 
-/** Colours of nodes, in the order of their numbers. None is one that tells a state. */
-const HUES = [255, 185, 310, 220, 160, 335];
+/** Colours of nodes, in the order of their names, each with that of text on it. */
+const NODE_COLORS = [
+  ["#3b6fd4", "#fff"],
+  ["#f2a33a", "#000"],
+  ["#35bfae", "#000"],
+  ["#a8489f", "#fff"],
+  ["#c4cc4a", "#000"],
+  ["#87603a", "#fff"],
+  ["#f5a3c7", "#000"],
+  ["#9ad4f7", "#000"],
+  ["#1d7370", "#fff"],
+  ["#a98cf0", "#000"],
+  ["#6b7480", "#fff"],
+  ["#e8d9b5", "#000"],
+];
 
 /**
- * Gives an element the colour of the node that is so many-th; page.css makes one of it.
+ * Gives an element the colours of the node with this index, for page.css.
  * @param {HTMLElement | SVGElement} element
  * @param {number} index
  */
 function paint(element, index) {
-  element.style.setProperty("--hue", String(HUES[index % HUES.length]));
-  element.style.setProperty("--shift", String(Math.floor(index / HUES.length) % 3));
+  const [ground, text] = NODE_COLORS[index % NODE_COLORS.length];
+  element.style.setProperty("--node", ground);
+  element.style.setProperty("--on-node", text);
 }
 
-/** Part of a band around the middle; turns from 0 to 1, clockwise from the top. */
+/** A point of a path. Turns are from 0 to 1, clockwise from the top. */
+function ringPoint(radius, turn) {
+  const angle = (turn - 0.25) * 2 * Math.PI;
+  return `${(radius * Math.cos(angle)).toFixed(2)} ${(radius * Math.sin(angle)).toFixed(2)}`;
+}
+
+/** Part of a band around the middle, between two turns. */
 function sector(inner, outer, from, to) {
   const end = Math.min(to, from + 0.9999);
-  const at = (radius, turn) => {
-    const angle = (turn - 0.25) * 2 * Math.PI;
-    return `${(radius * Math.cos(angle)).toFixed(2)} ${(radius * Math.sin(angle)).toFixed(2)}`;
-  };
   const wide = end - from > 0.5 ? 1 : 0;
   return (
-    `M${at(outer, from)}A${outer} ${outer} 0 ${wide} 1 ${at(outer, end)}` +
-    `L${at(inner, end)}A${inner} ${inner} 0 ${wide} 0 ${at(inner, from)}Z`
+    `M${ringPoint(outer, from)}A${outer} ${outer} 0 ${wide} 1 ${ringPoint(outer, end)}` +
+    `L${ringPoint(inner, end)}A${inner} ${inner} 0 ${wide} 0 ${ringPoint(inner, from)}Z`
   );
 }
 
@@ -58,6 +74,25 @@ const PRIMARY_WIDTH = 26;
 const COPY_WIDTH = 9;
 const GAP = 2.5;
 const BANDS_MAX = 5;
+const LETTER_WIDTH = 6.5;
+
+/** The node's name along its part of the outer band, or nothing if the name doesn't fit. */
+function ringLabel(node, index, from, to) {
+  const radius = RADIUS - PRIMARY_WIDTH / 2;
+  const name = visible(node.id, 30);
+  if ((name.length + 1) * LETTER_WIDTH > 2 * Math.PI * radius * (to - from)) return [];
+  const middle = (from + to) / 2;
+  // In the lower half the text runs counterclockwise, so that it is upright.
+  const sweep = middle > 0.25 && middle < 0.75 ? 0 : 1;
+  const reach = sweep ? 0.24 : -0.24;
+  const [start, end] = [middle - reach, middle + reach].map((turn) => ringPoint(radius, turn));
+  const id = `ring-label-${index}`;
+  const d = `M${start}A${radius} ${radius} 0 0 ${sweep} ${end}`;
+  const label = shape("text", { class: node.is_lost ? "name lost" : "name" });
+  label.append(shape("textPath", { href: `#${id}`, startOffset: "50%" }, name));
+  paint(label, index);
+  return [shape("path", { id, d, fill: "none" }), label];
+}
 
 /**
  * Partitions around a circle, those of one primary side by side. Bands further in: their other
@@ -97,21 +132,7 @@ function drawRing(svg, partitions, nodes) {
       const share = `${end - begin} of these partitions`;
       part.append(shape("title", {}, `${visible(node?.id)} ${what} ${share}`));
       shapes.push(part);
-      if (band === 0 && to - from > 0.025) {
-        const angle = (from + to) * Math.PI;
-        const middle = (inner + outer) / 2;
-        shapes.push(
-          shape(
-            "text",
-            {
-              x: (middle * Math.sin(angle)).toFixed(2),
-              y: (-middle * Math.cos(angle)).toFixed(2),
-              class: isLost ? "number lost" : "number",
-            },
-            String(number),
-          ),
-        );
-      }
+      if (band === 0 && node) shapes.push(...ringLabel(node, place(number), from, to));
     }
     outer = inner - GAP;
   }

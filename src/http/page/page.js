@@ -16,8 +16,6 @@ const known = {
   isSilent: false, // the simulation answers, and the node in it doesn't
   /** @type {Status[]} those of the last PAST_MS, the oldest first */
   past: [],
-  /** @type {Map<number, number>} */
-  primaries: new Map(),
 };
 
 // --- the verdict --------------------------------------------------------------------------------
@@ -27,10 +25,11 @@ function showVerdict([first, ...others]) {
   const { grade, text } = first;
   $("verdict").dataset.grade = grade;
   put($("headline"), text);
+  put($("outlook"), first.outlook ?? "");
   put($("remedy"), first.remedy ?? "");
   fill($("findings"), "finding", others, (finding, row) => {
     row.dataset.grade = finding.grade;
-    return { text: finding.text, remedy: finding.remedy ?? "" };
+    return { text: finding.text, outlook: finding.outlook ?? "", remedy: finding.remedy ?? "" };
   });
   const sign = { good: "✓", bad: "✕", warn: "!", note: "…" }[grade];
   document.title = `${sign} ${known.status?.source ? "Standby: " : ""}${text}`;
@@ -112,7 +111,6 @@ function showNodes({ cluster, nodes, stats }) {
     if (cluster && node.state !== "down" && node.role === "leader") where.push("Raft leader");
     if (node.degraded) where.push(`degraded: ${node.degraded}`);
     return {
-      number: String(node.number),
       name: visible(node.id),
       where: where.map((part) => visible(part)).join(" · "),
       state: visible(node.state).toUpperCase(),
@@ -133,7 +131,8 @@ let drawn = "";
 function showRing({ nodes, partitions }) {
   $("ring").hidden = !(partitions?.length > 1);
   if ($("ring").hidden) return;
-  const wanted = JSON.stringify([partitions, nodes.map((node) => [node.number, node.is_lost])]);
+  const states = nodes.map((node) => [node.number, node.id, node.is_lost]);
+  const wanted = JSON.stringify([partitions, states]);
   if (wanted !== drawn) drawRing($("ring").querySelector("svg"), partitions, nodes);
   drawn = wanted;
   put($("ring-count"), count(partitions.length));
@@ -263,7 +262,7 @@ function show(status) {
     $("source"),
     `as seen by ${self}, ${visible(status.version, 20)}, up for ${seconds(status.uptime_s)}`,
   );
-  showVerdict(diagnose(status, { earlier: known.past[0], primaries: known.primaries }));
+  showVerdict(diagnose(status, { earlier: known.past[0] }));
   for (const part of [
     showNodes,
     showRing,
@@ -308,9 +307,6 @@ function hear(status) {
   const isPast = ({ time_ms }) =>
     time_ms >= status.time_ms - PAST_MS && time_ms !== status.time_ms;
   known.past = [...known.past.filter(isPast), status];
-  for (const node of status.nodes) {
-    if (node.state === "alive") known.primaries.set(node.number, node.primaries);
-  }
   show(status);
   showAge();
 }
