@@ -29,7 +29,7 @@ quoris_group(requests MODULES stats runtime storage connection exec routing inte
 quoris_group(consensus COLD MODULES raft membership control)
 quoris_group(utilities COLD MODULES settings tools http)
 
-# The rooms. DEPS is the architecture: tests/tidy refuses an include that is not allowed here.
+# The modules. DEPS is the architecture: tests/tidy refuses an include that is not allowed here.
 quoris_library(base DIR src/base DEPS)
 quoris_library(resp DIR resp DEPS base)
 quoris_library(store DIR src/store DEPS base)

@@ -1,4 +1,4 @@
-# Compiler options, outside libraries, and quoris_library(), which makes one target per room.
+# Compiler options, outside libraries, and quoris_library(), which makes one target per module.
 
 include(JoinPage)
 include(QuorisMemory)
@@ -122,7 +122,7 @@ if(QUORIS_TESTS OR QUORIS_PLANTED_BUGS)
   target_compile_definitions(quoris_options INTERFACE QUORIS_PLANTED_BUGS)
 endif()
 if(QUORIS_FUZZERS)
-  # Every room reports its coverage to the fuzzer; clang's warnings are not ours to obey.
+  # Every module reports its coverage to the fuzzer; clang's warnings are not ours to obey.
   target_compile_options(quoris_options INTERFACE -fsanitize=fuzzer-no-link -Wno-error)
 endif()
 
@@ -172,29 +172,29 @@ function(quoris_group name)
   endforeach()
 endfunction()
 
-# quoris_library(<room> DIR <folder> [COLD] DEPS <rooms>...): the target quoris_<room>, of each .cc
-# below DIR, but for those of rooms that lie within it and were declared before. The variable
-# <room>_library names the library that compiles them, which may be that of a group.
+# quoris_library(<module> DIR <folder> [COLD] DEPS <modules>...): the target quoris_<module>, of
+# each .cc below DIR, except those of modules that lie within it and were declared before. The
+# variable <module>_library names the library that compiles them, which may be that of a group.
 # COLD: requests spend little time in it, so it is built with -O1, which takes a third less time.
 # Headers are included by their path from the repository's root or from src.
-function(quoris_library room)
+function(quoris_library module)
   cmake_parse_arguments(ARG "COLD" "DIR" "DEPS" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${ARG_DIR}/*.cc)
-  get_property(inner GLOBAL PROPERTY QUORIS_ROOM_FOLDERS)
+  get_property(inner GLOBAL PROPERTY QUORIS_MODULE_FOLDERS)
   foreach(folder ${inner})
     list(FILTER sources EXCLUDE REGEX "^${CMAKE_SOURCE_DIR}/${folder}/")
   endforeach()
-  set_property(GLOBAL APPEND PROPERTY QUORIS_ROOM_FOLDERS ${ARG_DIR})
+  set_property(GLOBAL APPEND PROPERTY QUORIS_MODULE_FOLDERS ${ARG_DIR})
   if(NOT sources)
-    message(FATAL_ERROR "room ${room} has no sources in ${ARG_DIR}")
+    message(FATAL_ERROR "module ${module} has no sources in ${ARG_DIR}")
   endif()
-  if(DEFINED ${room}_library)
-    set(library ${${room}_library})
-    add_library(quoris_${room} ALIAS ${library})
+  if(DEFINED ${module}_library)
+    set(library ${${module}_library})
+    add_library(quoris_${module} ALIAS ${library})
   else()
-    set(library quoris_${room})
-    set(${room}_library ${library} PARENT_SCOPE)
-    quoris_add_library(${library} ${ARG_COLD} ${room})
+    set(library quoris_${module})
+    set(${module}_library ${library} PARENT_SCOPE)
+    quoris_add_library(${library} ${ARG_COLD} ${module})
   endif()
   target_sources(${library} PRIVATE ${sources})
   foreach(dep ${ARG_DEPS})
@@ -231,10 +231,10 @@ function(quoris_objects_of variable)
   set(${variable} ${objects} PARENT_SCOPE)
 endfunction()
 
-# quoris_page(<room> <folder>): the page in the folder becomes a string of the room's program.
-function(quoris_page room folder)
+# quoris_page(<module> <folder>): the page in the folder becomes a string of the module's program.
+function(quoris_page module folder)
   join_page(${CMAKE_SOURCE_DIR}/${folder} ${DYGRAPHS_DIR} QUORIS_PAGE)
-  set(source ${CMAKE_BINARY_DIR}/generated/${room}_page.cc)
+  set(source ${CMAKE_BINARY_DIR}/generated/${module}_page.cc)
   configure_file(${CMAKE_SOURCE_DIR}/${folder}/page.cc.in ${source} @ONLY)
-  target_sources(${${room}_library} PRIVATE ${source})
+  target_sources(${${module}_library} PRIVATE ${source})
 endfunction()

@@ -19,7 +19,7 @@ namespace quoris::persistence {
 // Gets lines, without their end.
 using LineSink = std::function<void(std::string_view)>;
 
-// Reports on files that this room knows nothing of, and only reads them. Returns what to do about
+// Reports on files that this module knows nothing of, and only reads them. Returns what to do about
 // damage to them; empty: they are sound.
 using CheckOthers = std::function<Result<std::string>(const LineSink& out)>;
 

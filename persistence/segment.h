@@ -22,7 +22,7 @@
 
 namespace quoris::persistence {
 
-// Version of all formats of this room. A file with a higher one is refused, never guessed at.
+// Version of all formats of this module. A file with a higher one is refused, never guessed at.
 inline constexpr uint32_t kFormatVersion = 1;
 
 inline constexpr std::string_view kSegmentMagic = "QUORISLG";

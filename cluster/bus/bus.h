@@ -19,7 +19,7 @@
 //
 // Invariants: on_link_up() and on_link_down() alternate per peer and kind; a peer's messages come
 // while it is known. Nothing a peer sends is asserted. Limits: bus_options.h.
-// Its owner is cluster/member; other rooms speak over it by way of Channel (channel.h) and see no
+// Its owner is cluster/member; other modules speak over it by way of Channel (channel.h) and see no
 // more of it than Links. All on the reactor thread.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Links: the bus as the rooms see it that speak over it: who the peers are, what is sent to them.
+// Links: the bus as the modules see it that speak over it: who the peers are, what is sent to them.
 //
 // The owner of the bus alone turns it, takes it down and accepts connections (bus.h).
 #pragma once

@@ -9,7 +9,7 @@
 // of the outbox's turn sends. So a whole turn needs one frame per peer and one log write.
 //
 // The server sees the data path only through this header and contract/, which include no header of
-// cluster/data (tests/tidy/rooms.py).
+// cluster/data (tests/tidy/modules.py).
 //
 // Invariants: this object outlives the turns of its Member, and `Parts` outlive this object.
 #pragma once

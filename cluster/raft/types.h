@@ -3,7 +3,7 @@
 //
 // Plain data.
 // Sources: Ongaro's thesis "Consensus: Bridging Theory and Practice" (2014), figure 3.1; section
-// numbers in this room are the thesis's.
+// numbers in this module are the thesis's.
 #pragma once
 
 #include <cstdint>

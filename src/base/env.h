@@ -1,6 +1,6 @@
 // Env: everything that a deterministic core may know of the world.
 //
-// The core (all rooms but src/net and src/main.cc) sees time, randomness, timers, files and
+// The core (all modules but src/net and src/main.cc) sees time, randomness, timers, files and
 // connections only through these interfaces. libuv implements them in src/net, the simulator in
 // src/sim/env. All calls are made from the one reactor thread (but a job given to Disk::submit).
 // Nothing here blocks but Disk, whose header says when it may.

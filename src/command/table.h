@@ -154,7 +154,7 @@ class CommandTable {
 // keynum and keyword specs); 0 if there is none. What the dispatcher prefetches.
 [[nodiscard]] uint32_t static_first_key(const Command& command);
 
-// Rows of the families in this room.
+// Rows of the families in this module.
 [[nodiscard]] std::span<const CommandSpec> bitmap_command_rows();
 [[nodiscard]] std::span<const CommandSpec> hyperloglog_command_rows();
 [[nodiscard]] std::span<const CommandSpec> geo_command_rows();

@@ -1,4 +1,4 @@
-// Mutations of every kind for the tests of this room.
+// Mutations of every kind for the tests of this module.
 #pragma once
 
 #include <deque>

@@ -2,7 +2,7 @@
 
 import re
 
-from rooms import on_the_edge, room_of
+from modules import on_the_edge, module_of
 
 LINE_LENGTH_MAX = 100
 FILE_LINES_MAX = 800
@@ -75,7 +75,7 @@ OUTSIDE_WORLD = [(what, re.compile(pattern)) for what, pattern in OUTSIDE_WORLD]
 
 def check_outside_world(path, lines):
     """libuv, clocks, randomness, files, sockets, threads and spdlog only on the edge."""
-    if room_of(path) is None and not path.startswith("src/") or on_the_edge(path):
+    if module_of(path) is None and not path.startswith("src/") or on_the_edge(path):
         return
     for number, line in enumerate(code_lines(lines), 1):
         for what, pattern in OUTSIDE_WORLD:

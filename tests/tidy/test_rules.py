@@ -6,7 +6,7 @@ import tempfile
 import unittest
 
 import pinned
-import rooms
+import modules
 import rules
 import tools
 from scratch_tree import ScratchTreeTest
@@ -16,7 +16,7 @@ def found(check, path, text, *more):
     return [number for number, _ in check(path, text.split("\n"), *more)]
 
 
-class Rooms(unittest.TestCase):
+class Modules(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
@@ -35,12 +35,12 @@ class Rooms(unittest.TestCase):
             file.write(text)
 
     def includes(self, path, text):
-        return found(rooms.check_includes, path, text, self.folder.name)
+        return found(modules.check_includes, path, text, self.folder.name)
 
-    def test_the_deepest_room_counts(self):
-        self.assertEqual(rooms.room_of("src/sim/env/clock.cc"), "sim_env")
-        self.assertEqual(rooms.room_of("src/sim/cluster.cc"), "sim")
-        self.assertIsNone(rooms.room_of("src/main.cc"))
+    def test_the_deepest_module_counts(self):
+        self.assertEqual(modules.module_of("src/sim/env/clock.cc"), "sim_env")
+        self.assertEqual(modules.module_of("src/sim/cluster.cc"), "sim")
+        self.assertIsNone(modules.module_of("src/main.cc"))
 
     def test_downward_and_own_includes_pass(self):
         text = '#include <vector>\n#include "base/ids.h"\n#include "store/keyspace.h"'
@@ -59,26 +59,26 @@ class Rooms(unittest.TestCase):
         self.assertEqual(self.includes("src/server/routing/router.cc", text), [])
         text = '#include "cluster/data/context.h"\n#include "cluster/bus/bus.h"'
         self.assertEqual(self.includes("src/server/routing/router.cc", text), [1, 2])
-        seen = [rooms.ROOMS[room][0] for room in rooms.ROOMS["routing"][1]]
+        seen = [modules.MODULES[module][0] for module in modules.MODULES["routing"][1]]
         self.assertEqual([folder for folder in seen if folder.startswith("cluster/")],
                          ["cluster/topology", "cluster/member/contract", "cluster/member"])
 
-    def test_a_hidden_room_that_comes_with_a_header_is_found(self):
+    def test_a_hidden_module_that_comes_with_a_header_is_found(self):
         text = '#include "cluster/member/member.h"\n#include "cluster/member/leak.h"'
-        for module in rooms.SERVER:
+        for module in modules.SERVER:
             self.assertIn(2, self.includes(f"src/server/{module}/any.cc", text), module)
         self.assertEqual(self.includes("src/sim/world.cc", text), [])
 
     def test_only_the_assembly_of_the_server_includes_the_node(self):
         text = '#include "server/node/node.h"'
-        for module in rooms.SERVER:
+        for module in modules.SERVER:
             expected = [] if module == "node" else [1]
             self.assertEqual(self.includes(f"src/server/{module}/any.cc", text), expected, module)
 
     def test_a_server_file_outside_the_modules_is_found(self):
         self.assertEqual(self.includes("src/server/stray.cc", '#include "base/ids.h"'), [1])
 
-    def test_main_and_tests_may_include_every_room(self):
+    def test_main_and_tests_may_include_every_module(self):
         text = '#include "server/node/node.h"\n#include "resp/reply_writer.h"'
         self.assertEqual(self.includes("src/main.cc", text), [])
         self.assertEqual(self.includes("tests/store/keyspace_test.cc", text), [])
@@ -94,16 +94,16 @@ class Rooms(unittest.TestCase):
         text = ("quoris_library(base DIR src/base DEPS)\n"
                 "quoris_library(store DIR src/store DEPS base)\n"
                 "quoris_library(rdb DIR src/rdb DEPS store base)\n")
-        self.assertEqual(list(rooms.check_cmake(text)), [])
+        self.assertEqual(list(modules.check_cmake(text)), [])
 
-    def test_cmake_with_another_edge_folder_or_room_is_found(self):
+    def test_cmake_with_another_edge_folder_or_module_is_found(self):
         base = "quoris_library(base DIR src/base DEPS)\n"
         for line in ("quoris_library(store DIR src/store DEPS)",
                      "quoris_library(store DIR src/shop DEPS base)",
                      "quoris_library(net DIR src/net DEPS base store)\n"
                      "quoris_library(store DIR src/store DEPS base)",
                      "quoris_library(attic DIR src/attic DEPS base)"):
-            self.assertEqual([number for number, _ in rooms.check_cmake(base + line)], [2], line)
+            self.assertEqual([number for number, _ in modules.check_cmake(base + line)], [2], line)
 
 
 class OutsideWorld(unittest.TestCase):

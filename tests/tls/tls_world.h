@@ -1,4 +1,4 @@
-// A server and clients that speak TLS over streams in memory, for the tests of this room.
+// A server and clients that speak TLS over streams in memory, for the tests of this module.
 #pragma once
 
 #include <catch2/catch.hpp>

@@ -1,7 +1,7 @@
-"""The rooms of the code and what each may use: the one list, checked against CMakeLists.txt.
+"""The modules of the code and what each may use: the one list, checked against CMakeLists.txt.
 
-A room is a folder with a target of its own. Its files include their own room and the rooms in
-their row, nothing else; src/main.cc, src/program and the tests may include every room.
+A module is a folder with a target of its own. Its files include their own module and the modules in
+their row, nothing else; src/main.cc, src/program and the tests may include every module.
 """
 
 import functools
@@ -15,13 +15,13 @@ SERVER = [
 ]
 
 
-def server_room(name, others):
-    """The row of a module of the server that uses these rooms outside it."""
+def server_module(name, others):
+    """The row of a module of the server that uses these modules outside it."""
     return f"src/server/{name}", [*others.split(), *SERVER[:SERVER.index(name)]]
 
 
-# room: (folder, rooms it may use). A room that is not built yet may stand here already.
-ROOMS = {
+# module: (folder, modules it may use). A module that is not built yet may stand here already.
+MODULES = {
     "base": ("src/base", []),
     "resp": ("resp", ["base"]),
     "store": ("src/store", ["base"]),
@@ -52,26 +52,27 @@ ROOMS = {
         ],
     ),
     "access": ("src/access", ["base", "command"]),
-    "settings": server_room("settings", "base store command access topology"),
-    "stats": server_room("stats", "base resp store"),
-    "runtime": server_room("runtime", "base resp persistence command topology contract member"),
-    "storage": server_room(
+    "settings": server_module("settings", "base store command access topology"),
+    "stats": server_module("stats", "base resp store"),
+    "runtime": server_module("runtime", "base resp persistence command topology contract member"),
+    "storage": server_module(
         "storage", "base store persistence command search topology contract member"),
-    "connection": server_room("connection", "base resp store persistence command contract member"),
-    "exec": server_room(
+    "connection": server_module(
+        "connection", "base resp store persistence command contract member"),
+    "exec": server_module(
         "exec", "base resp store persistence rdb command script access search contract member"
     ),
-    "routing": server_room(
+    "routing": server_module(
         "routing", "base resp store persistence command access search topology contract member"
     ),
-    "interop": server_room(
+    "interop": server_module(
         "interop",
         "base resp store persistence rdb command script types search topology contract member",
     ),
-    "admin": server_room(
+    "admin": server_module(
         "admin", "base resp store persistence command script access search topology contract member"
     ),
-    "node": server_room("node", "base member"),
+    "node": server_module("node", "base member"),
     "http": ("src/http", ["base", "resp", "types"]),
     "sim_env": ("src/sim/env", ["base"]),
     "sim": (
@@ -93,7 +94,7 @@ ROOMS = {
     "tls": ("src/tls", ["base"]),
 }
 
-# room: another one of which it sees nothing, not even by way of headers that it may include.
+# module: another one of which it sees nothing, not even by way of headers that it may include.
 HIDDEN = dict.fromkeys(SERVER, "data")
 
 # The edge: the only code that may touch the outside world.
@@ -103,10 +104,10 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 LIBRARY = re.compile(r"quoris_library\(\s*(\w+)\s+DIR\s+(\S+)\s+(?:COLD\s+)?DEPS\s*([^)]*?)\)")
 
 
-def room_of(path):
-    """The room a path lies in, the deepest one that fits; None outside every room."""
-    fitting = [room for room, (folder, _) in ROOMS.items() if path.startswith(folder + "/")]
-    return max(fitting, key=lambda room: len(ROOMS[room][0]), default=None)
+def module_of(path):
+    """The module a path lies in, the deepest one that fits; None outside every module."""
+    fitting = [module for module, (folder, _) in MODULES.items() if path.startswith(folder + "/")]
+    return max(fitting, key=lambda module: len(MODULES[module][0]), default=None)
 
 
 def on_the_edge(path):
@@ -120,23 +121,23 @@ def places_of(included, root):
 
 
 @functools.lru_cache(maxsize=None)
-def way_to(room, header, root):
-    """The headers by which this one brings in one of the room; None if it does not."""
-    if room_of(header) == room:
+def way_to(module, header, root):
+    """The headers by which this one brings in one of the module; None if it does not."""
+    if module_of(header) == module:
         return [header]
     with open(os.path.join(root, header), encoding="utf-8") as file:
         names = [match.group(2) for match in map(INCLUDE.match, file) if match]
-    ways = (way_to(room, place, root) for name in names for place in places_of(name, root)[:1])
+    ways = (way_to(module, place, root) for name in names for place in places_of(name, root)[:1])
     way = next(filter(None, ways), None)
     return way and [header, *way]
 
 
 def check_includes(path, lines, root):
-    """Includes by full path, of a file that exists, in a room that this one may use."""
-    room = room_of(path)
-    if room is None and path.startswith("src/server/"):
+    """Includes by full path, of a file that exists, in a module that this one may use."""
+    module = module_of(path)
+    if module is None and path.startswith("src/server/"):
         yield 1, "a file of the server belongs into one of its modules"
-    hidden = HIDDEN.get(room)
+    hidden = HIDDEN.get(module)
     for number, line in enumerate(lines, 1):
         match = INCLUDE.match(line)
         if not match or match.group(1) != '"':
@@ -149,26 +150,26 @@ def check_includes(path, lines, root):
         if not places:
             yield number, f'include "{included}" names no file of the repository'
             continue
-        other = room_of(places[0])
-        if room and other and other != room and other not in ROOMS[room][1]:
-            allowed = ", ".join(ROOMS[room][1]) or "nothing"
-            yield number, f"{room} may not include {other} (it may use {allowed})"
-        elif hidden and other != room and way_to(hidden, places[0], root):
+        other = module_of(places[0])
+        if module and other and other != module and other not in MODULES[module][1]:
+            allowed = ", ".join(MODULES[module][1]) or "nothing"
+            yield number, f"{module} may not include {other} (it may use {allowed})"
+        elif hidden and other != module and way_to(hidden, places[0], root):
             way = " includes ".join(way_to(hidden, places[0], root))
-            yield number, f"{room} may see nothing of {hidden}, but {way}"
+            yield number, f"{module} may see nothing of {hidden}, but {way}"
 
 
 def check_cmake(text):
-    """Each quoris_library() has its row here: same folder, same rooms as far as they are built."""
+    """Each quoris_library() has its row here: the same folder, and the same built modules."""
     built = {match.group(1): match for match in LIBRARY.finditer(text)}
-    for room, match in built.items():
+    for module, match in built.items():
         number = text.count("\n", 0, match.start()) + 1
-        if room not in ROOMS:
-            yield number, f"room {room} has no row in tests/tidy/rooms.py"
+        if module not in MODULES:
+            yield number, f"module {module} has no row in tests/tidy/modules.py"
             continue
-        folder, allowed = ROOMS[room]
+        folder, allowed = MODULES[module]
         if match.group(2) != folder:
-            yield number, f"room {room} lies in {match.group(2)}, tests/tidy/rooms.py says {folder}"
+            yield number, f"{module} lies in {match.group(2)}, tests/tidy/modules.py says {folder}"
         expected = sorted(name for name in allowed if name in built)
         if sorted(match.group(3).split()) != expected:
-            yield number, f"DEPS of {room} should be {' '.join(expected) or 'empty'}"
+            yield number, f"DEPS of {module} should be {' '.join(expected) or 'empty'}"
