@@ -72,6 +72,20 @@ class FormerStandalone(ClusterTest):
                     self.run_standalone(node, *commands, crashes=crashes)
                     self.check_refused(node)
 
+    def test_functions_that_a_cluster_cannot_take_stop_its_bootstrap(self):
+        cluster = self.cluster()
+        node = cluster.add()
+        huge = f"#!lua name=huge\n--{'x' * 600_000}\nredis.register_function('h', function() end)"
+        self.run_standalone(node, LIBRARY, ("FUNCTION", "LOAD", huge))
+        before = data_files(node.data)
+        status, output = node.run_to_the_end()
+        self.assertEqual(status, 1)
+        self.assertIn("the limits are 524288", output)
+        self.assertEqual(data_files(node.data), before)
+        self.run_standalone(node, ("FUNCTION", "DELETE", "huge"))
+        node.begin()
+        cluster.wait(lambda: "one" in (node.ask("FUNCTION", "LIST") or [[]])[0], "the rest", FORM_S)
+
     def test_an_empty_standby_is_refused(self):
         cluster = self.cluster()
         _, node = cluster.add(), cluster.add()

@@ -225,6 +225,42 @@ class ImportTest(unittest.TestCase):
             self.assertRegex(said, f"NOT TAKEN: .*{reason}.*, 2 times")
         self.assertEqual(self.keys(), [b"ok:1", b"ok:2"])
 
+    def large_list(self, key):
+        """Returns an AOF with a list of 12 MB, which is too large for a transaction."""
+        items = [os.urandom(100_000) for _ in range(120)]
+        return self.file("log", log_of((b"RPUSH", key, *items), (b"PEXPIREAT", key, b"9" * 13)))
+
+    def test_a_collection_that_fails_midway_keeps_its_old_value(self):
+        path = self.large_list(b"list")
+        with self.target.client() as client:
+            client.call("RPUSH", "list", "old")
+            client.call("CONFIG", "SET", "maxmemory", "8mb")
+            self.assertIn("OOM", self.imported(path, SOME_LEFT_OUT, ["--replace"]))
+            self.assertEqual(client.call("LRANGE", "list", 0, -1), [b"old"])
+            self.assertEqual(self.keys(), [b"list"])
+            client.call("CONFIG", "SET", "maxmemory", 0)
+            self.imported(path, options=["--replace"])
+            self.assertEqual(client.call("LLEN", "list"), 120)
+            self.assertEqual(client.call("PEXPIRETIME", "list"), int("9" * 13))
+            self.assertEqual(self.keys(), [b"list"])
+
+    def test_a_value_above_the_query_buffer_limit_is_named_and_skipped(self):
+        large = os.urandom(3_000_000)
+        path = self.file("log", log_of(
+            (b"SET", b"string", large), (b"RPUSH", b"list", *[large] * 3), (b"SET", b"ok", b"x")))
+        with self.target.client() as client:
+            client.call("CONFIG", "SET", "client-query-buffer-limit", "1mb")
+        said = self.imported(path, SOME_LEFT_OUT)
+        for key in "string", "list":
+            self.assertRegex(said, f'NOT TAKEN: .*client-query-buffer-limit.*"{key}"')
+        self.assertEqual(self.keys(), [b"ok"])
+
+    def test_a_json_filter_that_depends_on_the_version_is_reported(self):
+        path = self.file("log", log_of(
+            (b"JSON.SET", b"doc", b"$", b'[{"tags":["a","b"]},{"tags":[]}]'),
+            (b"JSON.DEL", b"doc", b'$[?(@.tags[*]=="a")]')))
+        self.assertRegex(self.imported(path, SOME_LEFT_OUT), 'NOT TAKEN: .*RedisJSON.*"doc"')
+
     def test_a_target_that_refuses_transactions_loses_no_key(self):
         path = self.file("log", log_of((b"RPUSH", b"list", b"new")))
         with self.target.client() as client:

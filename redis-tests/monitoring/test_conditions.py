@@ -83,6 +83,10 @@ class Conditions(ToolTest):
                    "it may stop", DEADLINE_S)
         cluster.nodes[1].kill()
         await_info(cluster.nodes[2], "conditions", "name=member-down")
+        said = self.await_status(cluster.nodes[2], "degraded: n2 is DOWN\nAll keys are", status=1)
+        self.assertIn(b"\nThe cluster waits for n2, because no other node can take", said)
+        self.assertNotRegex(said, b"(?i)settled|rebalanc|no-failure")
+        self.assertIn(b'{name="not-settled"', call(cluster.nodes[2], "METRICS"))
         self.assertEqual(probe(port, "ok-to-stop"), 503)
         wait_until(lambda: probe(port, "ready") == 200, "it is ready", DEADLINE_S)
 

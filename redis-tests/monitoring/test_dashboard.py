@@ -1,6 +1,8 @@
 """The dashboard in a real browser: over made-up clusters, and over three nodes."""
 
+import itertools
 import json
+import math
 import os
 import re
 import sys
@@ -126,7 +128,7 @@ class MadeUp(BrowserTest):
 
     def test_the_first_line_tells_what_is_the_matter(self):
         self.assertEqual(set(FIRST_LINES), set(HISTORIES))
-        dying = self.open("dead")  # after six seconds; the number is one that the page remembers
+        dying = self.open("dead")  # after six seconds
         self.wait_for(dying, "#headline", "All 3 nodes are up.")
         for name, line in FIRST_LINES.items():
             with self.subTest(name):
@@ -136,8 +138,9 @@ class MadeUp(BrowserTest):
                 self.assertEqual(page.complaints(), [])
                 wider = "document.documentElement.scrollWidth - innerWidth"
                 self.assertLessEqual(page.run(wider), 0, "it has to be scrolled sideways")
-        self.assertIn("The 171 partitions of node2 have other primaries. "
-                      "One more failure stops the cluster.", dying.text("#findings"))
+        self.assertEqual(dying.text("#outlook"),
+                         "All keys are available at QUORUM. The cluster waits for node2.")
+        self.assertEqual(dying.text("#findings"), "")
         self.assertIn("made-up: Run NODES.", dying.text("#remedy"))
 
     def test_an_hour_of_history_is_there_when_the_page_opens(self):
@@ -177,12 +180,20 @@ class MadeUp(BrowserTest):
                         "$('node-rows').innerText")
         self.assertEqual((rows.count("slots port"), "slots port 7101" in rows), (1, True))
 
-    def test_nodes_have_the_numbers_that_commands_take(self):
+    def test_nodes_go_by_name_and_have_colours_of_their_own(self):
         page = self.open("healthy")
         self.wait_for(page, "#headline", "All 3 nodes are up.")
-        marks = page.run("known.status.nodes[0].id = 'zeta'; hear(known.status);"
-                         "[...$('node-rows').querySelectorAll('.mark')].map((m) => m.innerText)")
-        self.assertEqual(marks, ["2", "3", "1"])
+        labels = page.run("known.status.nodes[0].id = 'zeta'; hear(known.status);"
+                          "[...$('ring').querySelectorAll('.name')].map((n) => n.textContent)")
+        self.assertEqual(labels, ["node2", "node3", "zeta"])
+        self.assertRegex(page.text("#node-rows"), r"^\s*node2\n")
+        page = self.open("twelve")
+        self.wait_for(page, "#node-rows", "node5")
+        colours = page.run("[...document.querySelectorAll('.mark')].map((mark) =>"
+                           " getComputedStyle(mark).getPropertyValue('--node').slice(1))")
+        self.assertEqual(len(colours), 12)
+        for one, other in itertools.combinations(map(bytes.fromhex, colours), 2):
+            self.assertGreater(math.dist(one, other), 50, (one.hex(), other.hex()))
 
     def test_names_stay_text(self):
         page = self.open("names")
@@ -555,6 +566,14 @@ class ThreeNodes(BrowserTest):
         cluster.wait_settled()
         return cluster, ports
 
+    def check_idle(self, cluster, node):
+        """A whole sample of the history, which has seen every kind of poll, counts no request."""
+        with node.client() as client:
+            def is_idle():
+                rates = json.loads(client.call("STATUS", "HISTORY"))["samples"]["cluster_ops_per_s"]
+                return rates[-1:] == [0]
+            cluster.wait(is_idle, "no traffic", HEARD_S, between_s=0.5)
+
     def test_a_cluster_that_fails_over_and_then_splits(self):
         cluster, ports = self.start("--auto-split", "no")
         primary, node, _ = cluster.primary_first()
@@ -563,11 +582,14 @@ class ThreeNodes(BrowserTest):
         self.wait_for(page, "#group-replicas", f"{node.name}\n{node.address}\nin sync")
         self.wait_for(page, "#disk", "B free")
         wait_until(lambda: page.text("#node-rows").count("B free") == 3, "all disks", HEARD_S)
+        self.check_idle(cluster, node)
         self.find(page, "foo")
         self.wait_for(page, "#found-place", "The only partition, slot 12182.")
         primary.kill()
         self.wait_for(page, "#headline", f"{primary.name} is DOWN.")
-        self.wait_for(page, "#findings", "The primary is n")
+        self.wait_for(page, "#outlook", "All keys are available at QUORUM. One more failure")
+        self.assertIn(f"The cluster waits for {primary.name}, because", page.text("#outlook"))
+        self.assertNotRegex(page.text("#verdict"), "(?i)settled|rebalanc|no-failure")
         self.wait_for(page, "#group-replicas", f"{primary.name}\n{primary.address}\nDOWN")
         wait_until(lambda: page.text("#node-rows").count("B free") == 2, "two disks", HEARD_S)
         self.wait_for(page, "#event-rows", "became the primary.")

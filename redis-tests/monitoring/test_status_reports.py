@@ -35,6 +35,8 @@ class StatusReports(ToolTest, FollowingTest):
         for node in nodes:
             wait_until(lambda node=node: set(follower_names(node)) == {"west", directory[:128]},
                        "both names", PATIENCE_S)
+        said = self.await_status(nodes[2], f'follower "west" at 127.0.0.1:{standby.port}: ')
+        self.assertIn(f'follower "{directory[:128]}" at 127.0.0.1: '.encode(), said)
         self.wait_for_event(nodes[2], f'The follower "west" at 127.0.0.1:{standby.port} connected.')
         follow(nodes[0], self.target)
         self.assertEqual(set(follower_names(self.target)), {"east"})

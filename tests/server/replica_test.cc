@@ -140,6 +140,28 @@ TEST_CASE("replica: a partial sync learns the source's version", "[replica]") {
   CHECK(copying.client.ask({"EXISTS", "doc"}) == (server == "redis" ? ":0\r\n" : ":1\r\n"));
 }
 
+TEST_CASE("replica: a JSON filter of an older RedisJSON is followed, or reported", "[replica]") {
+  const auto [version, is_older] = GENERATE(table<int, bool>(
+      {{2'06'20, true}, {2'08'17, true}, {2'08'18, false}, {8'02'10, true}, {8'08'00, false}}));
+  Copying copying;
+  copying.hello = fmt::format(
+      "*6\r\n+server\r\n+redis\r\n+version\r\n+7.4.0\r\n+modules\r\n"
+      "*1\r\n*4\r\n+name\r\n+ReJSON\r\n+ver\r\n:{}\r\n",
+      version);
+  copying.copy(dump({}));
+  copying.source.say(copying.node, request({"JSON.SET", "doc", "$", R"({"n":2,"a":[[1,2],3]})"}) +
+                                       request({"JSON.DEL", "doc", "$.a[?(@==3)]"}) +
+                                       request({"JSON.NUMINCRBY", "doc", "$.n[?(@>0)]", "-1"}));
+  CHECK(copying.client.ask({"JSON.GET", "doc"}).ends_with("{\"n\":1,\"a\":[[1,2]]}\r\n"));
+  CHECK(copying.client.ask({"JSON.GET", "doc", "$.n[?(@>0)]"}) == "$2\r\n[]\r\n");
+  CHECK(copying.info("master_not_taken") == "0");
+  copying.source.say(copying.node,
+                     request({"JSON.MSET", "doc", "$.n", "5", "doc", "$.a[?(@[*]==1)]", "0"}));
+  CHECK(copying.client.ask({"JSON.GET", "doc"}).ends_with("{\"n\":5,\"a\":[0]}\r\n"));
+  CHECK(copying.info("master_not_taken") == (is_older ? "1" : "0"));
+  CHECK(copying.client.ask({"REPLICAOF", "NO", "ONE"}).starts_with('-') == is_older);
+}
+
 TEST_CASE("replica: readers get LOADING until a full copy is complete", "[replica]") {
   Copying copying;
   copying.greet();

@@ -162,7 +162,11 @@ def dead(second: float) -> Status:
     behind = int((second - 4) * 900)
     status["stats"]["lag"][0] = {"node": "node2", "changes": behind, "bytes": behind * 64,
                                  "ms": int((second - 4) * 1000)}
-    return judged(status, "warning", f"node2 is {state.upper()}")
+    judged(status, "warning", f"node2 is {state.upper()}", "not settled")
+    cause, consequence = status["conditions"]
+    cause.update(effect="All keys are available at QUORUM.", next="The cluster waits for node2.")
+    consequence.update(caused_by="made-up")
+    return status
 
 
 def two_dead(second: float) -> Status:

@@ -118,12 +118,12 @@ TEST_CASE("handover: functions come along, as far as a map takes them", "[server
     REQUIRE(founder.machine(0).node().exec().functions().add(libraries, code, false));
     return functions_to_found_with(Functions::dump(libraries));
   };
-  CHECK(functions_to_found_with(Functions::dump(libraries)).empty());
-  CHECK(functions_to_found_with("garbage").empty());
-  CHECK(load(library("small", 0)).size() == 2);
-  const std::vector<topology::Setting> both = load(library("large", 10'000));
+  CHECK(functions_to_found_with(Functions::dump(libraries))->empty());
+  CHECK_FALSE(functions_to_found_with("garbage"));
+  CHECK(load(library("small", 0))->size() == 2);
+  const std::vector<topology::Setting> both = *load(library("large", 10'000));
   CHECK(both.size() == 2 + 4);
-  CHECK(load(library("huge", 600'000)).empty());
+  CHECK_FALSE(load(library("huge", 600'000)));
   libraries.clear();
   founder.machine(0).kill();
 

@@ -26,6 +26,24 @@ class JudgedMembers : public ThreeMembers {
     return run_until([&] { return verdict(index).has(condition); }, 5'000);
   }
 
+  // Runs until a person is shown only this condition, with `next` in its outlook.
+  ActiveCondition await_only(std::string_view text, std::string_view next,
+                             uint64_t patience_ms = 10'000) {
+    std::vector<ActiveCondition> causes;
+    const bool is_alone = run_until(
+        [&] {
+          causes = verdict().conditions;
+          std::erase_if(causes,
+                        [](const ActiveCondition& each) { return !each.caused_by.empty(); });
+          return causes.size() == 1 && causes[0].text().starts_with(text) &&
+                 has(causes[0].next, next);
+        },
+        patience_ms);
+    INFO(ask(0, {"INFO", "conditions"}));
+    REQUIRE(is_alone);
+    return causes[0];
+  }
+
   bool may_stop(size_t index) { return why_not_ok_to_stop(modules(index)).empty(); }
 
   void await_green() {
@@ -85,6 +103,46 @@ TEST_CASE("verdict: two remaining nodes of three are not green", "[server]") {
   REQUIRE_FALSE(members.run_until([&] { return members.verdict().is_green(); }, 2'000));
   members.set_factor("2");
   members.await_green();
+}
+
+TEST_CASE("verdict: a dead node is one cause, and the cluster says why it waits", "[server]") {
+  JudgedMembers members;
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "heal-after", "5"}) == "+OK\r\n");
+  members.kill(2);
+  const ActiveCondition cause =
+      members.await_only("n3 is DOWN", "no other node can take its replicas");
+  CHECK(cause.effect ==
+        "All keys are available at QUORUM. One more failure can make keys unavailable.");
+  CHECK(members.verdict().has(Condition::not_settled));
+  CHECK(members.verdict().has(Condition::no_failure_tolerated));
+  members.await_only("n3 is DOWN",
+                     "because only 2 healthy members remain for 3 replicas (heal-blocked)");
+  members.kill(1);
+  REQUIRE(members.shows(Condition::no_majority));
+  for (const ActiveCondition& each : members.verdict().conditions) {
+    CHECK(each.next.empty());
+    CHECK_FALSE(has(each.effect, "are available"));
+  }
+}
+
+TEST_CASE("verdict: healing begins when it was announced", "[server]") {
+  JudgedMembers members(1);
+  REQUIRE(members.begin_life(3));
+  REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "n4"); }));
+  members.await_green();
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "heal-after", "8", "forget-after", "600"}) == "+OK\r\n");
+  members.kill(2);
+  members.await_only("n3 is DOWN", "starts to rebuild its replicas on other nodes in about 4 s");
+  const uint64_t announced_ms = members.now_ms();
+  REQUIRE(members.shows(Condition::member_vacated));
+  CHECK(members.now_ms() - announced_ms > 3'000);
+  members.await_only("n3 is vacated", "removes it about 10 min after");
+}
+
+TEST_CASE("STATUS DISKS: all members answer, also those of 0.5.0", "[server]") {
+  ThreeMembers members(0, 0, GENERATE("0.5.0", "0.6.0"));
+  const std::string disks = members.ask(0, {"STATUS", "DISKS"});
+  for (const char* const name : {"n1", "n2", "n3"}) CHECK(has(disks, name));
 }
 
 TEST_CASE("verdict: a cluster that holds writes is not green", "[server]") {
