@@ -173,6 +173,14 @@ bool Requests::is_redirected(uint64_t script) const {
   return replicator_.connection_order().is_redirected(script);
 }
 
+bool Requests::has_returned(uint64_t script) const {
+  return replicator_.connection_order().has_returned(script);
+}
+
+void Requests::note_sequenced(uint64_t script, bool has_stayed) {
+  replicator_.connection_order().note_sequenced(script, has_stayed);
+}
+
 void Requests::note_redirected(uint64_t script) {
   replicator_.local_runs().note_redirected(script);
 }

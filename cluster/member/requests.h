@@ -149,7 +149,11 @@ class Requests {
   // --- transactions across partitions ------------------------------------------------------------
   // These are about scripts that have needed another partition; see Command::script.
   [[nodiscard]] bool is_redirected(uint64_t script) const;
+  // Returns true if the script runs at its primaries again, with Order::is_fence.
+  [[nodiscard]] bool has_returned(uint64_t script) const;
   void note_redirected(uint64_t script);
+  // Counts a call that has run at the sequencer because its script was redirected.
+  void note_sequenced(uint64_t script, bool has_stayed);
 
   // Returns the newest batch that is known to be committed. No local replica has applied a newer
   // one.

@@ -53,6 +53,7 @@ Release first_release_with(Feature feature) {
     case Feature::client_limits:
     case Feature::safe_healing:
     case Feature::dismissals:
+    case Feature::script_returns:
       return {.major_number = 0, .minor_number = 6};
   }
   return {};

@@ -35,6 +35,7 @@ enum class Feature : uint8_t {
   client_limits,   // members tell each other of their memory, and of requests that endanger them
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
   dismissals,      // a former client master tells when its clients have left
+  script_returns,  // the sequencer tells whether a script has stayed in its partition
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

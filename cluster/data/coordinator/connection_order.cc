@@ -21,10 +21,11 @@ constexpr size_t kRedirectedScriptsMax = 10'000;
 // this many. With more, one node would do work that all could share.
 constexpr size_t kJoinedMax = 128;
 
-OrderedWork work_in_partition(const Command& command) {
-  return {.kind = command.runs_script ? Work::script : Work::request,
-          .partition = command.partition,
-          .order = command.order};
+// A script returns after this many calls in a row have stayed in their partitions. With fewer, a
+// script that often crosses would often be run twice. With more, a rare crossing would keep more
+// calls at the sequencer.
+uint32_t stays_before_return() {
+  return QUORIS_LIMIT("age: a script returns after one call", 16U, 1U);
 }
 
 }  // namespace
@@ -47,6 +48,14 @@ ConnectionOrder::Connection& ConnectionOrder::at(uint64_t id) {
 ConnectionOrder::Entry& ConnectionOrder::entry_of(Connection& connection, uint64_t number) {
   QUORIS_ASSERT(number - connection.first_number < connection.entries.size());
   return connection.entries[number - connection.first_number];
+}
+
+OrderedWork ConnectionOrder::work_in_partition(const Command& command) const {
+  OrderedWork work{.kind = command.runs_script ? Work::script : Work::request,
+                   .partition = command.partition,
+                   .order = command.order};
+  work.order.is_fence = command.script != 0 && has_returned(command.script);
+  return work;
 }
 
 OrderedWork ConnectionOrder::work_of(const Command& command) const {
@@ -263,11 +272,34 @@ void ConnectionOrder::on_parked(const OpenRequest& request) {
   schedule(connection);
 }
 
+// --- redirected scripts -------------------------------------------------------------------------
+
+bool ConnectionOrder::is_redirected(uint64_t script) const {
+  const auto found = scripts_.find(script);
+  return found != scripts_.end() && found->second > 0;
+}
+
+bool ConnectionOrder::has_returned(uint64_t script) const {
+  const auto found = scripts_.find(script);
+  return found != scripts_.end() && found->second == 0;
+}
+
 void ConnectionOrder::note_redirected(uint64_t script) {
   if (scripts_.size() >=
       QUORIS_LIMIT("age: one redirected script is known", kRedirectedScriptsMax, 1))
     scripts_.clear();
-  scripts_.insert(script);
+  scripts_[script] = stays_before_return();
+}
+
+void ConnectionOrder::note_sequenced(uint64_t script, bool has_stayed) {
+  const auto found = scripts_.find(script);
+  if (found == scripts_.end()) return;
+  uint32_t& missing = found->second;
+  if (!has_stayed) {
+    missing = stays_before_return();
+  } else if (missing > 0 && --missing == 0) {
+    QUORIS_REACHED("data: a script returns to its primaries");
+  }
 }
 
 // --- unsettled partitions -----------------------------------------------------------------------
@@ -305,7 +337,7 @@ bool ConnectionOrder::must_follow(const OrderedWork& work, PartitionIndex partit
   // Within one lane, a cancellation or a hint is sent ahead of the next request.
   if (work.kind == Work::transaction) return partition != sequencer();
   if (work.is_for_partition() && work.partition == partition) return false;
-  if (partition == sequencer() || work.order.is_strict) return true;
+  if (partition == sequencer() || work.order.is_strict || work.order.is_fence) return true;
   return unsettled.rank != WriteRank::none && unsettled.rank < work.order.rank &&
          !QUORIS_PLANTED("order: a write overtakes an uncertain write of a lower rank");
 }

@@ -9,7 +9,8 @@
 // is *unsettled* for that connection, and must answer a probe before work that follows it starts.
 //
 // A script that needs another partition is redirected by its primary. It stays parked in its lane
-// while a copy runs at the sequencer. This node then sends that script to the sequencer at once.
+// while a copy runs at the sequencer. This node then sends that script to the sequencer at once,
+// until enough calls in a row have stayed in their partitions. The script then *returns*.
 // docs/internals/requests.md, "Order of a connection".
 #pragma once
 
@@ -63,9 +64,10 @@ class ConnectionOrder {
   }
 
   // --- redirected scripts
-  [[nodiscard]] bool is_redirected(uint64_t script) const { return scripts_.contains(script); }
-
+  [[nodiscard]] bool is_redirected(uint64_t script) const;
+  [[nodiscard]] bool has_returned(uint64_t script) const;
   void note_redirected(uint64_t script);
+  void note_sequenced(uint64_t script, bool has_stayed);
 
   [[nodiscard]] bool is_for_sequencer(const Command& command) const {
     return command.partition == sequencer() ||
@@ -147,6 +149,7 @@ class ConnectionOrder {
   [[nodiscard]] Connection* find(uint64_t id);
   [[nodiscard]] Connection& at(uint64_t id);
   [[nodiscard]] static Entry& entry_of(Connection& connection, uint64_t number);
+  [[nodiscard]] OrderedWork work_in_partition(const Command& command) const;
   [[nodiscard]] OrderedWork work_of(const Command& command) const;
   uint64_t append(Connection& connection, Entry&& entry);
   static void drop_ended(Connection& connection);
@@ -179,7 +182,8 @@ class ConnectionOrder {
   std::vector<uint64_t> due_;  // the connections that advance() scans
   // The connections whose parked script waits for a refusal, which ends nothing in their list.
   std::vector<uint64_t> next_turn_;
-  std::unordered_set<uint64_t> scripts_;
+  // For each script that was redirected: how many more calls must stay before it returns.
+  std::unordered_map<uint64_t, uint32_t> scripts_;
   std::unordered_set<PartitionIndex> uncertain_joins_;  // the partitions of such commands
 };
 

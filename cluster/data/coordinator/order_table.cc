@@ -25,7 +25,8 @@ struct Row {
 };
 
 // Besides its row, work waits for held work of its own kind, for writes of a lower rank, and for
-// held requests in its slot. A strict request also waits for requests in other lanes.
+// held requests in its slot. A strict request or a fence also waits for requests in other lanes.
+// Work that waits for transactions also waits for fences outside its lane.
 constexpr auto kTable = std::to_array<Row>({
     {Work::request, set_of(Work::transaction), set_of(Work::transaction, Work::message)},
     {Work::script, set_of(Work::transaction, Work::message),
@@ -100,6 +101,7 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
     by_own_rank_[raw(work.order.own_rank)].add(work, is_held);
   }
   if (!has(Work::plan)) requests_.add(work, is_held);
+  if (work.order.is_fence) fences_.add(work, is_held);
   // A transaction holds all later requests anyway.
   if (!is_held || has(Work::transaction)) return;
   if (held_ == nullptr) held_ = std::make_unique<HeldRequests>();
@@ -142,14 +144,23 @@ bool OpenWork::awaits_lower_rank(const OrderedWork& work) const {
   return false;
 }
 
+bool OpenWork::awaits_other_lanes(const OrderedWork& work) const {
+  const bool follows_all =
+      (work.order.is_strict &&
+       !QUORIS_PLANTED("order: a strict request overtakes another partition's")) ||
+      (work.order.is_fence && !QUORIS_PLANTED("order: a returned script overtakes other lanes"));
+  return follows_all && work.is_for_partition() && !requests_.is_ahead_in_lane_of(work);
+}
+
 bool OpenWork::may_start(const OrderedWork& work) const {
   if (kinds_ == 0) return true;
   const Row& row = kTable[raw(work.kind)];
   const bool is_strict = work.order.is_strict;
   const uint32_t awaited = (is_strict ? row.if_strict : row.by_default) & ~planted_omissions(work);
   if ((kinds_ & awaited) != 0 || (held_kinds_ & set_of(work.kind)) != 0) return false;
-  if (is_strict && work.is_for_partition() && !requests_.is_ahead_in_lane_of(work) &&
-      !QUORIS_PLANTED("order: a strict request overtakes another partition's")) {
+  if (awaits_other_lanes(work)) return false;
+  if (!fences_.is_ahead_in_lane_of(work) && (awaited & set_of(Work::transaction)) != 0 &&
+      !QUORIS_PLANTED("order: other lanes overtake a returned script")) {
     return false;
   }
   // A read whose vote ends with its epoch must run again, which it can't behind a later write.

@@ -55,6 +55,7 @@ class OpenWork {
   };
 
   [[nodiscard]] bool awaits_lower_rank(const OrderedWork& work) const;
+  [[nodiscard]] bool awaits_other_lanes(const OrderedWork& work) const;
 
   uint32_t kinds_ = 0;       // a bit for each kind of Work
   uint32_t held_kinds_ = 0;  // the same for work that has not started
@@ -63,6 +64,7 @@ class OpenWork {
   std::array<Spread, raw(WriteRank::message) + 1> by_lower_rank_;
   std::array<Spread, raw(WriteRank::message) + 1> by_own_rank_;
   Spread requests_;  // without those of an open plan, which may run side by side
+  Spread fences_;
   std::unique_ptr<HeldRequests> held_;
 };
 

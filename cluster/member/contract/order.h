@@ -48,6 +48,9 @@ struct Order {
   WriteRank group_rank = WriteRank::none;
   bool is_strict = false;  // strict-order: it follows all earlier work of its connection
   bool is_voted = false;   // set by the coordinator for a read at ALL, on which replicas vote
+  // A script that has returned from the sequencer. It is ordered like a transaction against all
+  // work outside its lane, because it may be redirected again.
+  bool is_fence = false;
   Sequencing sequencing = Sequencing::never;
   std::optional<Slot> slot = {};  // empty if the request may use any key of its partition
   uint64_t key = 0;               // a hash of its only key and its database; else 0

@@ -20,6 +20,8 @@ struct SequencedRun {
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts
+  // The running request asks whether its primary could have run it, and so far it could.
+  bool has_stayed = false;
   RepeatableClock clock;
 };
 

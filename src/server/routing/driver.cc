@@ -183,7 +183,25 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
   }
   record_write_position(connections_.clients(), session, command, ended);
   if (command.runs_script) prepare_script(session, command, ended);
+  if (command.script != 0) observe_stay(command, ended);
   requests().submit(std::move(command), std::move(ended));
+}
+
+void Driver::observe_stay(member::Command& command, member::Ended& ended) {
+  if (!requests().is_redirected(command.script) ||
+      (!shared_.replication().supports(topology::Feature::script_returns) &&
+       !QUORIS_PLANTED("transactions: an older sequencer is asked whether a script stays"))) {
+    return;
+  }
+  ask_for_stay(command.content);
+  ended = [this, script = command.script, inner = std::move(ended)](Outcome outcome,
+                                                                    std::string&& reply) {
+    // An error says nothing about the script's keys.
+    if (outcome == Outcome::done && !reply.starts_with('-')) {
+      requests().note_sequenced(script, take_stay_mark(reply));
+    }
+    inner(outcome, std::move(reply));
+  };
 }
 
 void Driver::prepare_script(const Session& session, member::Command& command,

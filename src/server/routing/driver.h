@@ -129,6 +129,8 @@ class Driver {
                                     Callback callback);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
+  // Makes the sequencer tell whether the call of a redirected script stays in its partition.
+  void observe_stay(member::Command& command, member::Ended& ended);
 
   Runtime& runtime_;
   Connections& connections_;

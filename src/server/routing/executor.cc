@@ -267,6 +267,8 @@ void Executor::execute_admitted(PartitionIndex partition, std::string_view conte
   const uint64_t before = reports_position ? replication.position(partition).count : 0;
   const bool notes_keys = exec_.sequenced() != nullptr && storage_.indexing().is_used();
   const size_t first_change = notes_keys ? storage_.outbox().open_batch().size() : 0;
+  SequencedRun* const sequenced = exec_.sequenced();
+  if (sequenced != nullptr) sequenced->has_stayed = request.asks_for_stay();
   // A transaction's trace covers all of its runs: TransactionRunner::begin_trace().
   if (request.trace() != 0 && partition != member::sequencer_of(runtime_.partitions())) {
     run_traced(request, partition, reply);
@@ -284,6 +286,11 @@ void Executor::execute_admitted(PartitionIndex partition, std::string_view conte
   }
   if (!script_reads_.empty()) [[unlikely]]
     add_script_reads(reply);
+  // The mark would hide an error from the coordinator, and would make a large reply be copied.
+  if (sequenced != nullptr && sequenced->has_stayed && !reply.starts_with('-') &&
+      reply.size() <= kLargeItemBytes) {
+    add_stay_mark(reply);
+  }
 }
 
 void Executor::add_script_reads(std::string& reply) {

@@ -27,11 +27,13 @@ constexpr uint8_t kKnownBatch = 128;
 constexpr uint8_t kReportsReads = 128;
 constexpr uint8_t kIgnoresCache = 64;
 constexpr uint8_t kAsksForPosition = 32;
+constexpr uint8_t kOptionBits = kReportsReads | kIgnoresCache | kAsksForPosition;
 
 // No RESP reply and no TransactionAnswer begins with one of these bytes.
 constexpr char kNewerBatchMark = '@';
 constexpr char kTrackedMark = '&';
 constexpr char kPositionMark = '^';
+constexpr char kStayMark = '?';
 
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
@@ -128,8 +130,7 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     return;
   }
   const auto first = static_cast<uint8_t>(*at_++);
-  kind_ =
-      static_cast<RemoteRequestKind>(first & ~(kReportsReads | kIgnoresCache | kAsksForPosition));
+  kind_ = static_cast<RemoteRequestKind>(first & ~kOptionBits);
   asks_for_position_ = (first & kAsksForPosition) != 0;
   script_options_.reports_reads = (first & kReportsReads) != 0;
   script_options_.ignores_cache = (first & kIgnoresCache) != 0;
@@ -143,6 +144,12 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
     is_part_ = true;
     kind_ = kind_ == RemoteRequestKind::part ? RemoteRequestKind::command
                                              : RemoteRequestKind::stamped_read;
+  }
+  if (kind_ == RemoteRequestKind::observed_command ||
+      kind_ == RemoteRequestKind::observed_transaction) [[unlikely]] {
+    asks_for_stay_ = true;
+    kind_ = kind_ == RemoteRequestKind::observed_command ? RemoteRequestKind::command
+                                                         : RemoteRequestKind::transaction;
   }
   if (kind_ == RemoteRequestKind::stamped_read) {
     kind_ = RemoteRequestKind::command;
@@ -172,6 +179,22 @@ bool is_traced(std::string_view request) {
 }
 
 void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
+
+void ask_for_stay(std::string& request) {
+  const auto first = static_cast<uint8_t>(request[0]);
+  const RemoteRequestKind kind = (first & ~kOptionBits) == raw(RemoteRequestKind::command)
+                                     ? RemoteRequestKind::observed_command
+                                     : RemoteRequestKind::observed_transaction;
+  request[0] = static_cast<char>((first & kOptionBits) | raw(kind));
+}
+
+void add_stay_mark(std::string& reply) { reply.insert(reply.begin(), kStayMark); }
+
+bool take_stay_mark(std::string& reply) {
+  if (!reply.starts_with(kStayMark)) return false;
+  reply.erase(0, 1);
+  return true;
+}
 
 void set_request_kind(std::string& request, RemoteRequestKind kind) {
   request[0] = static_cast<char>(kind);

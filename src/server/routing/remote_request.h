@@ -67,6 +67,9 @@ enum class RemoteRequestKind : uint8_t {
   search_part = 25,
   // Never sent: it replaces a request at its receiver (incoming_requests.h), whose kind it holds.
   stand_in = 26,
+  // A `command` and a `transaction` after ask_for_stay(). kind() reports them as those.
+  observed_command = 27,
+  observed_transaction = 28,
 };
 
 // Says where and when one part of a snapshot read has run.
@@ -196,6 +199,8 @@ class RemoteRequestReader {
 
   [[nodiscard]] bool may_redirect() const { return may_redirect_; }
 
+  [[nodiscard]] bool asks_for_stay() const { return asks_for_stay_; }
+
   [[nodiscard]] bool is_part() const { return is_part_; }
 
   [[nodiscard]] ScriptOptions script_options() const { return script_options_; }
@@ -238,6 +243,7 @@ class RemoteRequestReader {
   DbIndex database_{0};
   uint64_t trace_ = 0;
   bool may_redirect_ = false;
+  bool asks_for_stay_ = false;
   bool is_part_ = false;
   bool asks_for_position_ = false;
   ScriptOptions script_options_;
@@ -248,6 +254,13 @@ class RemoteRequestReader {
 // Lets the primary undo the request and answer member::kRedirectReply if one of its scripts needs
 // another partition.
 void allow_redirect(std::string& request);
+
+// Asks the sequencer to mark the reply if the request's scripts have stayed in their partition.
+// Needs Feature::script_returns. REQUIRES: the request is a `command` or a `transaction`.
+void ask_for_stay(std::string& request);
+void add_stay_mark(std::string& reply);
+// Removes the mark from the reply. Returns false if there is none.
+[[nodiscard]] bool take_stay_mark(std::string& reply);
 
 // REQUIRES: the request has no ScriptOptions, and does not ask for a position.
 void set_request_kind(std::string& request, RemoteRequestKind kind);

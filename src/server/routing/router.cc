@@ -448,6 +448,10 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
   member::OrderedWork work{.kind = is_script ? Work::script : Work::request,
                            .partition = partition,
                            .order = order_of(session, command, arguments, key)};
+  if (is_script && partitions() > 1) {
+    work.order.is_fence =
+        replication_.requests().has_returned(redirectable_script(session, command, arguments));
+  }
   // Other requests reach the sequencer only between two transactions, which shows that it is
   // usable.
   if (session.strict_order && !has_transactions(session)) {

@@ -136,7 +136,9 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
     caller_.is_redirected = is_killed_ = true;
     return std::string(errors::kKeyElsewhereInScript);
   }
-  if (exec_.sequenced() == nullptr && has_keys_elsewhere(*command, arguments)) {
+  if (SequencedRun* const run = exec_.sequenced()) {
+    run->has_stayed = run->has_stayed && !spans_partitions(*command, arguments);
+  } else if (has_keys_elsewhere(*command, arguments)) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
   if ((command->may_change_data() || exec_.sequenced() != nullptr) &&
@@ -274,7 +276,11 @@ bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments ar
   if (command.has(command::swaps_databases)) return true;
   if (uses_indexes(command)) return !QUORIS_PLANTED("indexes: a script queries its own partition");
   const auto keys = command::find_keys(command, arguments);
-  const PartitionIndex own = replication->partition_of(session_.db);
+  // The sequencer runs all scripts in its workspace, so the declared keys tell their partition.
+  const auto declared = exec_.scripts().running_keys();
+  const PartitionIndex own = replication->partition_of(
+      exec_.sequenced() == nullptr || declared.empty() ? session_.db
+                                                       : runtime_.database_of(declared.front()));
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
            return raw(runtime_.database_of(arguments[key.position])) != raw(own);
          });
