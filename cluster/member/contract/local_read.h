@@ -29,7 +29,7 @@ struct LocalRead {
   uint64_t connection = 0;
   PartitionIndex partition{0};
   bool is_strict = false;                       // the connection has strict order
-  bool is_split = false;                        // the read has keys in other partitions too
+  bool is_split = false;                        // it must show one moment of several partitions
   bool may_hold = false;                        // its reply may wait
   std::span<const std::string_view> keys = {};  // empty: it may read any key of the partition
 };

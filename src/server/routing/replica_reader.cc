@@ -200,8 +200,11 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
       !QUORIS_PLANTED("reads: strict reads share a barrier")) {
     return ReplicaRead::declined;
   }
+  const bool is_snapshot =
+      is_split_ && (session.strict_order ||
+                    parts_.runtime.values().atomic_multi_key_commands != AtomicCommands::never);
   member::LocalRead read{
-      .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
+      .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_snapshot};
   // A held read may have to run again, so it would stall the commands behind it.
   // A search does that on any route.
   const bool is_search = uses_indexes(command);

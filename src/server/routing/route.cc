@@ -34,7 +34,7 @@ bool is_split_up(const command::Command& command, const ConnectionPolicy& policy
   if (policy.routes_itself) return false;
   if (policy.has_fixed_routes || placement.spread == KeySpread::malformed) return true;
   // Even a read of one key may have to follow the connection's other split reads.
-  if (!command.may_change_data()) return !placement.is_interleaved;
+  if (!command.may_change_data()) return !placement.is_interleaved || policy.skips_snapshots;
   if (placement.spread == KeySpread::one_key) return false;
   return !policy.has_transactions || !policy.has_atomic_writes ||
          policy.levels.write < Level::quorum || placement.is_oversized ||
@@ -77,7 +77,8 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
   if (is_split_up(command, policy, placement)) {
     if (const auto local = is_local ? local_route(probe) : std::nullopt) return *local;
     const bool is_snapshot = is_read && spread == KeySpread::several_slots &&
-                             policy.levels.read >= Level::quorum && policy.has_transactions;
+                             policy.levels.read >= Level::quorum && policy.has_transactions &&
+                             !policy.skips_snapshots;
     return is_snapshot ? Route::snapshot : Route::split;
   }
   const bool blocks = placement.may_block;

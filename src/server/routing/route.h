@@ -1,8 +1,10 @@
 // Route: the way in which a data command, a query or an EXEC reaches its keys, and the function
 // that chooses it.
 //
-// The choice is made once. Only `in_place` is an attempt: a command that can't finish at once
-// continues as `primary` or `blocking`. docs/internals/requests.md, "Routes".
+// The router asks once for each command, except for one that joins a segment or a bundle, and so
+// shares the route of its predecessor. `in_place` is an attempt, which falls back to `primary`.
+// After `barrier` the command is routed anew. The coordinator may still pass a request on to the
+// sequencer, and so may a split read's plan. docs/internals/requests.md, "Routes".
 #pragma once
 
 #include <cstdint>
@@ -41,6 +43,7 @@ struct ConnectionPolicy {
   bool has_transactions = false;
   bool has_atomic_writes = false;    // `atomic-multi-key-commands` is `writes` or `yes`
   bool has_atomic_commands = false;  // it is `yes`
+  bool skips_snapshots = false;      // it is `never`
 };
 
 enum class KeySpread : uint8_t {

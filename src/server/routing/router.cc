@@ -418,8 +418,9 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
   const AtomicCommands atomic = runtime_.values().atomic_multi_key_commands;
   policy.is_debugged = Scripts::is_debugged(session, command);
   policy.has_transactions = has_transactions(session);
-  policy.has_atomic_writes = atomic != AtomicCommands::no;
+  policy.has_atomic_writes = atomic == AtomicCommands::writes || atomic == AtomicCommands::yes;
   policy.has_atomic_commands = atomic == AtomicCommands::yes;
+  policy.skips_snapshots = atomic == AtomicCommands::never;
   return policy;
 }
 

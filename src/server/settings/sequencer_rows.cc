@@ -6,7 +6,7 @@ namespace {
 
 using V = SettingValues;
 
-constexpr std::string_view kAtomicCommands[] = {"no", "writes", "yes"};
+constexpr std::string_view kAtomicCommands[] = {"no", "writes", "yes", "never"};
 constexpr std::string_view kDisconnectOnLossNames[] = {"auto", "yes", "no"};
 
 constexpr SettingRow kTransactionSettingRows[] = {
@@ -18,7 +18,8 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "Which commands on several partitions run as transactions, which are atomic but don't "
          "scale with the number of nodes. `writes`: MSET, DEL and UNLINK at QUORUM and above. "
          "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
-         "`no`: none. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+         "`no`: none. `never`: none, and MGET, EXISTS and TOUCH no longer show a single moment, "
+         "which suits caches. Set it on all nodes, with `CLUSTER CONFIG SET`."},
     {.name = "strict-order",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

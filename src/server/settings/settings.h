@@ -45,7 +45,7 @@ enum class ClientCertificate : uint8_t { no, yes, optional };
 enum class ClusterClientMode : uint8_t { any, slots, single };
 
 // Which commands on several partitions run as transactions instead of being split.
-enum class AtomicCommands : uint8_t { no, writes, yes };
+enum class AtomicCommands : uint8_t { no, writes, yes, never };
 
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };
