@@ -345,11 +345,12 @@ struct Driver::Run {
 };
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms,
-                 WriteRank rank, const Recording& recording) {
+                 WriteRank rank, const Recording& recording, ByteChain&& held) {
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
                                              .levels = session.consistency,
                                              .rank = rank});
+  if (!held.empty()) connections_.replies().put(run->slot, std::move(held));
   if (shared_.tracer().is_between()) [[unlikely]]
     run->trace = shared_.tracer().hold();
   run->awaits_replicas = session.awaits_replicas = timeout_ms.has_value();

@@ -38,9 +38,11 @@ class Driver {
 
   // --- commands: each takes its place in the connection's output, and is answered there
   // Starts a plan. `timeout_ms` is for commands that wait for replicas; with 0 they wait until they
-  // succeed or the node is isolated. The plan's writes get `rank`.
+  // succeed or the node is isolated. The plan's writes get `rank`. The earlier replies in `held`
+  // wait for the plan's.
   void run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms = {},
-           WriteRank rank = WriteRank::plain, const Recording& recording = {});
+           WriteRank rank = WriteRank::plain, const Recording& recording = {},
+           ByteChain&& held = {});
 
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);

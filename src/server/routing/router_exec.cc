@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cluster/member/replication.h"
+#include "server/connection/connections.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/search/search_commands.h"
@@ -13,6 +14,7 @@
 #include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
+#include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
 #include "server/runtime/runtime.h"
 
@@ -84,8 +86,13 @@ bool Router::run_queue(const Choice& choice, const Call& call, resp::ReplyWriter
       !is_sequenced && choice.policy.has_transactions && !choice.policy.has_fixed_routes;
   const PartitionIndex partition = is_sequenced ? sequencer() : choice.placement.partition;
   const WriteRank rank = rank_of_queue(session);
+  connections_.replies().close_growing_slot();
+  // TRACE and the REPLICAOF link treat the reply of EXEC by itself.
+  const bool holds_replies = may_have_segments(session) && !session.policy.has_fixed_routes &&
+                             !shared_.tracer().is_between();
   driver_.run(session, plan_exec(runtime_, storage_, exec_, session, partition, may_redirect), {},
-              rank, {Recording::Kind::exec});
+              rank, {Recording::Kind::exec},
+              holds_replies ? take_queue_replies(session) : ByteChain());
   return true;
 }
 

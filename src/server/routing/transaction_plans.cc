@@ -313,6 +313,15 @@ bool has_data_command(const Transaction& transaction, bool writes_only) {
   });
 }
 
+ByteChain take_queue_replies(Session& session) {
+  constexpr std::string_view kBegun = "+OK\r\n";
+  constexpr std::string_view kQueued = "+QUEUED\r\n";
+  // Output leaves in order, so any earlier reply would come on top of all of these.
+  const size_t bytes_max = kBegun.size() + session.transaction()->queue.size() * kQueued.size();
+  if (session.out().size() > bytes_max || !session.output().awaiting.empty()) return {};
+  return session.out().take_behind(0);
+}
+
 Level exec_write_level(const Consistency& levels, const Transaction& transaction) {
   const bool reads = (transaction.flags_of_all & command::readonly) != 0;
   return reads ? stricter(levels.read, write_level(levels)) : write_level(levels);

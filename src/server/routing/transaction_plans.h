@@ -24,6 +24,11 @@ struct Transaction;
 // Returns true if the queue has a data command; with `writes_only`, one that may write.
 [[nodiscard]] bool has_data_command(const Transaction& transaction, bool writes_only = false);
 
+// Takes the unsent +OK and +QUEUED of the session's transaction out of its output, so that they can
+// wait for the reply of EXEC. Sending them ahead would cost a second write to the socket.
+// Takes nothing if the output has other replies too. REQUIRES: the session has no growing slot.
+[[nodiscard]] ByteChain take_queue_replies(Session& session);
+
 // Returns the level of a transaction that writes. If it also reads, it must satisfy both levels.
 [[nodiscard]] Level exec_write_level(const Consistency& levels, const Transaction& transaction);
 

@@ -56,15 +56,6 @@ bool may_follow_segment(Session& session, const command::Command& command) {
   return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
 }
 
-// Returns true if the session's output can only be the +OK and +QUEUED replies of its transaction.
-bool has_only_queue_replies(Session& session) {
-  constexpr std::string_view kBegun = "+OK\r\n";
-  constexpr std::string_view kQueued = "+QUEUED\r\n";
-  const size_t queued = session.transaction()->queue.size();
-  return session.out().size() <= kBegun.size() + queued * kQueued.size() &&
-         session.output().awaiting.empty();
-}
-
 }  // namespace
 
 InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
@@ -292,11 +283,8 @@ void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& w
   is_order_checked_ = session.open_slots() == 0;
   admitted_.reset();
   admitted_[raw(work.order.rank)] = !is_exec && !work.order.slot;
-  if (!is_exec || !has_only_queue_replies(session)) {
-    return segments_.begin(session, work.partition, began_ns);
-  }
-  // Sending these replies ahead would cost a second write to the socket.
-  ByteChain queued = session.out().take_behind(0);
+  if (!is_exec) return segments_.begin(session, work.partition, began_ns);
+  ByteChain queued = take_queue_replies(session);
   segments_.begin(session, work.partition, began_ns);
   session.out().splice(std::move(queued));
 }
