@@ -54,6 +54,7 @@ Release first_release_with(Feature feature) {
     case Feature::safe_healing:
     case Feature::dismissals:
     case Feature::script_returns:
+    case Feature::slot_bundles:
       return {.major_number = 0, .minor_number = 6};
   }
   return {};

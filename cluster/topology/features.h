@@ -36,6 +36,7 @@ enum class Feature : uint8_t {
   safe_healing,    // moves are checked by size; losses and outdated directories are detected
   dismissals,      // a former client master tells when its clients have left
   script_returns,  // the sequencer tells whether a script has stayed in its partition
+  slot_bundles,    // bundles go on behind a push, and exist in a sharded cluster
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

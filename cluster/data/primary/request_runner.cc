@@ -50,6 +50,14 @@ void set_awaited(ReplyGate::Reply& reply, const member::RunResult& result) {
   reply.change_bytes = result.change_bytes;
 }
 
+bool has_script(member::Executor& executor, const Request& request) {
+  member::Footprint footprint;
+  if (member::TransactionRunner* const runner = executor.transactions()) {
+    runner->find_footprint(request.content, footprint);
+  }
+  return footprint.script != 0;
+}
+
 Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
   const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
   if (has_survived || QUORIS_PLANTED("data: a command that ran in place always survives")) {
@@ -171,8 +179,8 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
 void RequestRunner::redirect(NodeNumber from, const Request& request) {
   holds_changes_ = false;
   send_held_changes(nullptr);
-  // With one partition, the request is a bundle whose commands must come singly.
-  if (context_.partitions() > 1) {
+  // Any other request is a bundle whose commands must come singly.
+  if (has_script(context_.executor(), request)) {
     QUORIS_REACHED("data: a script is redirected");
     ++context_.transaction_stats().redirects;
   }

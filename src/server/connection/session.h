@@ -245,6 +245,8 @@ class Session final : public StreamHandler, public Caller {
   uint16_t detours = 0;
   // Its commands before this one are forwarded singly, because a bundle had large replies.
   uint64_t bundles_from = 0;
+  // Before this command its pushes end their bundles, because one has met a blocked client.
+  uint64_t inner_pushes_from = 0;
 
   Progress progress;
 

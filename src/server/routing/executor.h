@@ -34,7 +34,7 @@ class Executor final : public member::Executor {
         exec_(exec),
         shared_(shared),
         transactions_(runtime, storage, exec, shared),
-        bundles_(runtime, storage, exec) {}
+        bundles_(runtime, storage, exec, shared) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,

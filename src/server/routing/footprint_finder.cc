@@ -70,7 +70,8 @@ void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footp
     for (const std::string_view key : words_) footprint.keys.push_back({database, key, false});
     return;
   }
-  if (request.kind() == Kind::transaction) {
+  if (request.kind() == Kind::bundle && QUORIS_PLANTED("bundles: a bundle ignores locks")) return;
+  if (request.kind() == Kind::transaction || request.kind() == Kind::bundle) {
     add_watched_keys(request, database, footprint);
   } else if (request.kind() == Kind::blocking) {
     static_cast<void>(request.number());

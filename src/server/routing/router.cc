@@ -185,7 +185,8 @@ Routed Router::route_message(Session& session, const command::Command& command,
       return true;
     }
   }
-  if (!bundles_.is_growing() || !bundles_.append(call.command, call.arguments)) return false;
+  if (!bundles_.is_growing() || !bundles_.append(call.command, call.arguments, call.key))
+    return false;
   if (FaultPoints::installed != nullptr) [[unlikely]] {
     // A primary may send a bundle to itself.
     const Route chosen = expected_route(call);
@@ -349,7 +350,7 @@ Route Router::send_whole(Route route, PartitionIndex partition, Session& session
   if (route == Route::in_place) {
     // A segment appends to the journal once per write, and a bundle only once.
     if (storage_.outbox().text() != nullptr && partitions() == 1 &&
-        bundles_.begin(session, command, arguments)) [[unlikely]]
+        bundles_.begin(session, command, arguments, key)) [[unlikely]]
       return Route::primary;
     if (run_in_place(session, work, command, arguments, key, reply)) return route;
   }
@@ -360,7 +361,7 @@ Route Router::send_whole(Route route, PartitionIndex partition, Session& session
         address ? errors::debug_elsewhere(*address) : std::string(errors::kNoDebugNow));
     return Route::moved;
   }
-  forward(session, work, command, arguments);
+  forward(session, work, command, arguments, key);
   return route == Route::in_place ? Route::primary : route;
 }
 
@@ -653,9 +654,9 @@ bool Router::run_in_place(Session& session, const member::OrderedWork& work,
 }
 
 void Router::forward(Session& session, const member::OrderedWork& work,
-                     const command::Command& command, Arguments arguments) {
-  if (partitions() == 1 && bundles_.begin(session, command, arguments)) return;
+                     const command::Command& command, Arguments arguments, PlannedKey planned) {
   const PartitionIndex partition = work.partition;
+  if (partition != sequencer() && bundles_.begin(session, command, arguments, planned)) return;
   Request request = request_of(session, work, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {

@@ -177,7 +177,7 @@ class Router final : public CommandRouter {
                                   const command::Command& command, Arguments arguments,
                                   PlannedKey key, resp::ReplyWriter& reply);
   void forward(Session& session, const member::OrderedWork& work, const command::Command& command,
-               Arguments arguments);
+               Arguments arguments, PlannedKey planned);
   // Returns true if replicas may answer the read when the primary doesn't. Ignores pending hints.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
   [[nodiscard]] Request request_of(const Session& session, const member::OrderedWork& work,

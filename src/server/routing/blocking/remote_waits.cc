@@ -445,6 +445,13 @@ void RemoteWaits::age_registrations() {
   update_listener();
 }
 
+bool RemoteWaits::would_serve(DbIndex database, std::string_view key) const {
+  const WaitIndex::Queues& queues = waits_.index().queues();
+  const auto queue = queues.lower_bound(WaitKeyView{.db = database, .name = key});
+  return queue != queues.end() && queue->first.db == database && queue->first.name == key &&
+         serves_in_place();
+}
+
 void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   if (!runtime_.layout().holds_keys(db)) return;
   if (QUORIS_PLANTED("server: a blocked client relies on polls")) return;

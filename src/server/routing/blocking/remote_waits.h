@@ -101,6 +101,8 @@ class RemoteWaits final : public store::KeyWaiters {
 
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
+  // Returns true if filling the key would serve a client of this node before the next request.
+  [[nodiscard]] bool would_serve(DbIndex database, std::string_view key) const;
   void key_filled(DbIndex db, std::string_view key) override;
   void dbs_swapped(DbIndex a, DbIndex b) override;
   // Called once a second.

@@ -10,6 +10,7 @@
 #include "cluster/member/contract/bundle.h"
 #include "cluster/member/member.h"
 #include "server/exec/exec.h"
+#include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 #include "store/collections/hash/hash_value.h"
@@ -121,8 +122,19 @@ bool BundleRunner::has_large_replies(DbIndex db) const {
   return bytes > std::min(share, kBundleReplyBytesMax) || QUORIS_FAULT_POINT(kBundleExpansionPoint);
 }
 
+// Blocked clients are served between requests, and the next command must not get ahead of them.
+bool BundleRunner::overtakes_blocked_client(DbIndex database) const {
+  if (calls_.empty() || QUORIS_PLANTED("bundles: a command overtakes a blocked client"))
+    return false;
+  const RemoteWaits& waits = shared_.router().waits();
+  return std::any_of(calls_.begin(), calls_.end() - 1, [&](const Call& call) {
+    return may_unblock(*call.command) && waits.would_serve(database, arguments_of(call)[1]);
+  });
+}
+
 void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string& answer) {
-  if (!parse(request, caller.db) || has_large_replies(caller.db)) {
+  if (!parse(request, caller.db) || has_large_replies(caller.db) ||
+      overtakes_blocked_client(request.database())) {
     answer = member::kRedirectReply;
     return;
   }

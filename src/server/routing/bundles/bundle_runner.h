@@ -18,15 +18,23 @@ namespace quoris::server {
 
 class Exec;
 class Runtime;
+class SharedData;
 class Storage;
 
 inline constexpr std::string_view kBundleExpansionPoint =
     "server: a bundle's replies are too large";
 
+// Returns true for a write that may serve a blocked client.
+[[nodiscard]] inline bool may_unblock(const command::Command& command) {
+  const command::CommandSpec& spec = *command.spec;
+  return command.may_change_data() &&
+         (spec.rank == WriteRank::push || spec.group == command::CommandGroup::geo);
+}
+
 class BundleRunner {
  public:
-  BundleRunner(Runtime& runtime, Storage& storage, Exec& exec)
-      : runtime_(runtime), storage_(storage), exec_(exec) {}
+  BundleRunner(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
+      : runtime_(runtime), storage_(storage), exec_(exec), shared_(shared) {}
 
   // Runs nothing, and answers member::kRedirectReply, if the commands must be sent singly.
   void run(RemoteRequestReader& request, Caller& caller, std::string& answer);
@@ -42,6 +50,7 @@ class BundleRunner {
   // Fills calls_, and prefetches their keys. Returns false if this release lacks a command.
   [[nodiscard]] bool parse(RemoteRequestReader& request, DbIndex db);
   [[nodiscard]] bool has_large_replies(DbIndex db) const;
+  [[nodiscard]] bool overtakes_blocked_client(DbIndex database) const;
 
   [[nodiscard]] std::span<const std::string_view> arguments_of(const Call& call) const {
     return std::span(words_).subspan(call.first_word, call.words);
@@ -50,6 +59,7 @@ class BundleRunner {
   Runtime& runtime_;
   Storage& storage_;
   Exec& exec_;
+  SharedData& shared_;
   std::vector<Call> calls_;
   std::vector<std::string_view> words_;
 };

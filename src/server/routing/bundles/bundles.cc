@@ -26,7 +26,7 @@ namespace {
 // The primary only estimates the size of the replies, so this limits the effect of an error.
 constexpr size_t kBundleReadsMax = 16;
 
-// An expansion costs a round trip. So the connection then sends this many commands singly.
+// An expansion costs a round trip. So the connection then avoids its cause for this many commands.
 constexpr uint64_t kUnbundledCommands = 4096;
 
 // At the primary, fewer writes save less than a request costs.
@@ -36,14 +36,6 @@ constexpr size_t kLocalBundleWritesMin = 8;
 bool has_one_key_and_is_small(const command::Command& command, Bundles::Arguments arguments) {
   return total_length(arguments) < ReplyQueue::kChargedMin &&
          (has_one_key(command) || arguments.size() == 2);
-}
-
-// Blocked clients are served between requests, and the next command must not get ahead of them.
-bool ends_bundle(const command::Command& command) {
-  const command::CommandSpec& spec = *command.spec;
-  return command.may_change_data() &&
-         (spec.rank == WriteRank::push || spec.group == command::CommandGroup::geo) &&
-         !QUORIS_PLANTED("bundles: a push does not end its bundle");
 }
 
 // Returns true if the buffered commands are all writes that fit one bundle, or begin with a full
@@ -56,7 +48,7 @@ bool has_run_of_writes(Session& session, const command::CommandTable& table) {
   for (size_t i = 0; i < count; ++i) {
     const auto arguments = reader.arguments(reader.commands()[session.progress.executed + i]);
     const command::Command* const one = table.find(arguments.front());
-    if (one == nullptr || !one->has(command::bundle_write) || ends_bundle(*one) ||
+    if (one == nullptr || !one->has(command::bundle_write) || may_unblock(*one) ||
         !has_one_key_and_is_small(*one, arguments)) {
       return false;
     }
@@ -98,7 +90,9 @@ Bundles::Bundles(const Parts& parts) : parts_(parts), replies_(parts.connections
 
 // --- which commands -----------------------------------------------------------------------------
 
-bool Bundles::is_suitable(const Session& session) const {
+bool Bundles::is_sharded() const { return parts_.runtime.partitions() > 1; }
+
+bool Bundles::is_suitable(const Session& session, PartitionIndex partition) const {
   const auto is_quorum = [](Level one) { return one == Level::quorum || one == Level::strong; };
   member::Replication& replication = parts_.shared.replication();
   // The outbox is open for a command inside another one (CONSISTENCY QUORUM SET k v).
@@ -107,46 +101,84 @@ bool Bundles::is_suitable(const Session& session) const {
          session.next_command() >= session.bundles_from &&
          parts_.runtime.client_mode(session.port) != ClusterClientMode::slots &&
          !parts_.storage.outbox().is_open() && !parts_.shared.tracer().is_between() &&
-         (!replication.requests().is_primary(PartitionIndex{0}) ||
-          parts_.storage.outbox().text() != nullptr) &&
-         (replication.supports(topology::Feature::bundles) ||
+         (!replication.requests().is_primary(partition) ||
+          (parts_.storage.outbox().text() != nullptr && !is_sharded())) &&
+         (replication.supports(is_sharded() ? topology::Feature::slot_bundles
+                                            : topology::Feature::bundles) ||
           QUORIS_PLANTED("bundles: an older release gets a bundle"));
 }
 
 bool Bundles::is_suitable(const command::Command& command) const {
   if (command.may_change_data()) return command.has(command::bundle_write);
+  // Even an MGET of one key is a split read.
+  if (command.spec->split != command::Split::none && is_sharded()) return false;
   return command.first_key == 1 && command.has(command::readonly) && may_be_segment_entry(command);
 }
 
-bool Bundles::has_suitable_successor(Session& session) const {
+bool Bundles::has_suitable_successor(Session& session, Slot slot) const {
   if (session.input_end() <= session.next_command() + 1) return false;
   const resp::RequestReader& reader = session.reader();
   const Arguments arguments = reader.arguments(reader.commands()[session.progress.executed + 1]);
+  if (is_sharded() && (arguments.size() < 2 || topology::slot_of(arguments[1]) != slot))
+    return false;
   const command::Command* const next = parts_.runtime.commands().find(arguments.front());
   return next != nullptr && is_suitable(*next) && has_one_key_and_is_small(*next, arguments);
 }
 
+// Only the primary of the only partition serves blocked clients between requests. It returns a
+// bundle that would overtake one, unless it runs an older release.
+bool Bundles::ends_bundle(const Session& session, const command::Command& command) const {
+  if (!may_unblock(command) || is_sharded()) return false;
+  member::Replication& replication = parts_.shared.replication();
+  return session.next_command() < session.inner_pushes_from ||
+         replication.requests().is_primary(PartitionIndex{0}) ||
+         (!replication.supports(topology::Feature::slot_bundles) &&
+          !QUORIS_PLANTED("bundles: an older release gets a bundle"));
+}
+
+// A bundle that had to wait as a whole would delay its writes of a lower rank, and so all later
+// bundles. With one partition, the lane keeps the order of all ranks.
+bool Bundles::may_start(const Session& session, const command::Command& command) {
+  if (!is_sharded() || QUORIS_PLANTED("bundles: a write joins without waiting for lower ranks")) {
+    return true;
+  }
+  const WriteRank rank = rank_of(session, command);
+  if (!admitted_[raw(rank)]) {
+    admitted_[raw(rank)] = parts_.shared.replication().requests().may_start(
+        raw(session.id()),
+        {.partition = partition_,
+         .order = {.rank = rank, .is_strict = session.strict_order, .slot = key_slot_}});
+  }
+  return admitted_[raw(rank)];
+}
+
 // --- growing ------------------------------------------------------------------------------------
 
-bool Bundles::begin(Session& session, const command::Command& command, Arguments arguments) {
-  if (ends_bundle(command) || !has_suitable_successor(session) || !is_suitable(command) ||
-      !has_one_key_and_is_small(command, arguments) || !is_suitable(session)) {
+bool Bundles::begin(Session& session, const command::Command& command, Arguments arguments,
+                    PlannedKey key) {
+  const PartitionIndex partition{raw(key.db)};
+  if (!has_suitable_successor(session, key.slot) || ends_bundle(session, command) ||
+      !is_suitable(command) || !has_one_key_and_is_small(command, arguments) ||
+      !is_suitable(session, partition)) {
     return false;
   }
   member::Requests& requests = parts_.shared.replication().requests();
-  if (requests.is_primary(PartitionIndex{0}) &&
-      !has_run_of_writes(session, parts_.runtime.commands()) &&
-      !requests.is_behind_request(PartitionIndex{0}, raw(session.id()))) {
+  if (requests.is_primary(partition) && !has_run_of_writes(session, parts_.runtime.commands()) &&
+      !requests.is_behind_request(partition, raw(session.id()))) {
     return false;
   }
   commands_max_ =
       std::min(SegmentJournal::kCommandsMax, parts_.shared.backpressure().room_for(session));
   if (commands_max_ < 2) return false;
   replies_.close_growing_slot();
+  partition_ = partition;
+  key_slot_ = key.slot;
+  admitted_.reset();
+  if (!may_start(session, command)) return false;
   first_slot_ = replies_.open_growing_slot(session, *this);
   session_ = &session;
   began_ns_ = parts_.exec.dispatcher().clock_ns();
-  journal_.restart(session, PartitionIndex{0});
+  journal_.restart(session, partition);
   add(command, arguments);
   return true;
 }
@@ -157,11 +189,14 @@ bool Bundles::keeps_growing(const command::Command* command) {
   return false;
 }
 
-bool Bundles::append(const command::Command& command, Arguments arguments) {
+bool Bundles::append(const command::Command& command, Arguments arguments, PlannedKey key) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  if (!is_next || !has_one_key_and_is_small(command, arguments)) {
+  const bool is_in_slot =
+      key.slot == key_slot_ || QUORIS_PLANTED("bundles: a command of another slot joins");
+  if (!is_next || !is_in_slot || !has_one_key_and_is_small(command, arguments) ||
+      !may_start(*session_, command)) {
     replies_.close_growing_slot();
     return false;
   }
@@ -179,7 +214,7 @@ void Bundles::add(const command::Command& command, Arguments arguments) {
   last_command_ = session_->next_command();
   const size_t commands = journal_.entries().size();
   if (commands >= commands_max_ || commands - journal_.writes() >= kBundleReadsMax ||
-      journal_.bytes() >= SegmentJournal::kBytesMax || ends_bundle(command)) {
+      journal_.bytes() >= SegmentJournal::kBytesMax || ends_bundle(*session_, command)) {
     replies_.close_growing_slot();
   }
 }
@@ -193,12 +228,13 @@ void Bundles::on_close() {
   bundle->cost = backpressure.open_segment(session, bundle->size(), journal_.bytes());
   parts_.driver.begin_writes(session, journal_.writes());
   member::Requests& requests = parts_.shared.replication().requests();
-  if (bundle->size() == 1) return requests.submit(journal_.command_at(0), callback_of(bundle, 0));
+  member::Command command = bundle->size() == 1 ? journal_.command_at(0) : journal_.bundle();
+  if (is_sharded()) command.order.slot = key_slot_;
+  if (bundle->size() == 1) return requests.submit(std::move(command), callback_of(bundle, 0));
 
   QUORIS_REACHED("server: a pipeline is forwarded as a bundle");
   ++stats_.bundles;
   stats_.commands += bundle->size();
-  member::Command command = journal_.bundle();
   command.bundle = bundle.get();
   command.now_us = began_ns_ / kNsPerUs;
   requests.submit(std::move(command),
@@ -235,7 +271,10 @@ void Bundles::on_ended(Sent& bundle, member::Outcome outcome, std::string&& answ
 std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
   ++stats_.expanded;
   if (Session* const session = parts_.connections.clients().find(bundle->first_slot.session)) {
-    session->bundles_from =
+    const auto is_push = [](const auto& entry) { return entry.rank == WriteRank::push; };
+    const auto inner = bundle->journal.entries().first(bundle->size() - 1);
+    const bool may_be_blocked = !is_sharded() && std::ranges::any_of(inner, is_push);
+    (may_be_blocked ? session->inner_pushes_from : session->bundles_from) =
         session->next_command() + QUORIS_LIMIT(kBundleExpansionPoint, kUnbundledCommands, 0);
   }
   std::vector<member::SegmentEntry> entries;

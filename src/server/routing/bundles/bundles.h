@@ -1,10 +1,11 @@
-// Bundles: forwards the consecutive commands of a pipeline as one request.
+// Bundles: forwards the consecutive commands of a pipeline in one slot as one request.
 //
 // At most one bundle is *growing*. Its commands have their reply slots, but the coordinator doesn't
 // know them yet. Replies closes it like a segment: before another connection runs, before output is
 // sent, and before its connection opens another slot. docs/internals/requests.md, "Bundles".
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -16,6 +17,7 @@
 #include "cluster/member/contract/segment.h"
 #include "command/table.h"
 #include "server/connection/replies.h"
+#include "server/exec/planned_key.h"
 #include "server/routing/in_place/journal.h"
 
 namespace quoris::server {
@@ -47,8 +49,9 @@ class Bundles final : private Replies::GrowingSlot {
   explicit Bundles(const Parts& parts);
 
   // Begins a bundle with a command that is to be forwarded, if the next buffered command can join
-  // it. Otherwise does nothing and returns false. REQUIRES: the cluster has one partition.
-  [[nodiscard]] bool begin(Session& session, const command::Command& command, Arguments arguments);
+  // it. Otherwise does nothing and returns false.
+  [[nodiscard]] bool begin(Session& session, const command::Command& command, Arguments arguments,
+                           PlannedKey key);
 
   // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
   // bundle. Must be called first for each command of a session that has open slots.
@@ -60,7 +63,7 @@ class Bundles final : private Replies::GrowingSlot {
 
   // Adds the command to the growing bundle. Otherwise sends that bundle, and returns false.
   // REQUIRES: is_growing().
-  [[nodiscard]] bool append(const command::Command& command, Arguments arguments);
+  [[nodiscard]] bool append(const command::Command& command, Arguments arguments, PlannedKey key);
 
   [[nodiscard]] const Stats& stats() const { return stats_; }
 
@@ -69,9 +72,13 @@ class Bundles final : private Replies::GrowingSlot {
   // Shared by the callbacks of the request, or of its commands after an expansion.
   using SentPtr = std::shared_ptr<Sent>;
 
-  [[nodiscard]] bool is_suitable(const Session& session) const;
+  [[nodiscard]] bool is_suitable(const Session& session, PartitionIndex partition) const;
   [[nodiscard]] bool is_suitable(const command::Command& command) const;
-  [[nodiscard]] bool has_suitable_successor(Session& session) const;
+  [[nodiscard]] bool has_suitable_successor(Session& session, Slot slot) const;
+  [[nodiscard]] bool ends_bundle(const Session& session, const command::Command& command) const;
+  // Returns true if the command, sent by itself, would not wait for the session's earlier work.
+  [[nodiscard]] bool may_start(const Session& session, const command::Command& command);
+  [[nodiscard]] bool is_sharded() const;
   [[nodiscard]] bool keeps_growing(const command::Command* command);
   void add(const command::Command& command, Arguments arguments);
 
@@ -88,6 +95,9 @@ class Bundles final : private Replies::GrowingSlot {
   // --- the growing bundle
   Session* session_ = nullptr;
   SegmentJournal journal_;
+  PartitionIndex partition_{0};
+  Slot key_slot_ = PlannedKey::kUnknownSlot;       // known only in a sharded cluster
+  std::bitset<raw(WriteRank::message)> admitted_;  // the ranks for which may_start() holds
   SlotId first_slot_;
   size_t commands_max_ = 0;
   uint64_t began_ns_ = 0;

@@ -101,13 +101,13 @@ member::Command SegmentJournal::summary() const {
   return command;
 }
 
-// Like a MULTI, a bundle waits by its highest rank, and is waited for by its lowest too.
+// Each command was admitted by its own rank, so later work need only know the lowest.
 member::Command SegmentJournal::bundle() const {
   member::Command command = summary();
-  member::Order& order = command.order;
   command.write = levels_.write;
-  order.lower_rank = order.rank;
-  for (const Entry& entry : entries_) order.rank = std::max(order.rank, entry.rank);
+  if (QUORIS_PLANTED("bundles: later writes see only the last rank")) {
+    command.order.rank = entries_.back().rank;
+  }
   command.content.reserve(bytes() + 1);
   command.content.append(content_.bytes(), 0, header_bytes_);
   command.content.push_back(0);  // watched keys

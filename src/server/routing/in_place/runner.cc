@@ -184,12 +184,11 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
       requests.begin_run(work, raw(session.id()), read, write, work.order.rank == WriteRank::none);
   if (run) {
     session.detours = 0;
-  } else if (parts_.runtime.partitions() == 1 && read != Level::all &&
-             requests.is_behind_request(work.partition, raw(session.id())) &&
+  } else if (read != Level::all && requests.is_behind_request(work.partition, raw(session.id())) &&
              ++session.detours >= kDetoursMax) {
     QUORIS_REACHED("server: a connection waits in order to run in place again");
     session.detours = 0;
-    if (parts_.storage.outbox().text() != nullptr)
+    if (parts_.storage.outbox().text() != nullptr && parts_.runtime.partitions() == 1)
       session.bundles_from = session.next_command() + kUnbundledAfterDetours;
     parts_.replies.hold(session);
   }
