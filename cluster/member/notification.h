@@ -66,6 +66,8 @@ struct Notification {
     disk_query = 56,
     // Asks a former client master how far it has dismissed its clients. Needs Feature::dismissals.
     dismissal = 90,
+    // Asks the client master for the members' offsets. Needs Feature::offset_queries.
+    offsets = 95,
   };
 
   Kind kind = Kind::message;

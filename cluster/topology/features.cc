@@ -55,6 +55,7 @@ Release first_release_with(Feature feature) {
     case Feature::dismissals:
     case Feature::script_returns:
     case Feature::slot_bundles:
+    case Feature::offset_queries:
       return {.major_number = 0, .minor_number = 6};
   }
   return {};

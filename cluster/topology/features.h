@@ -37,6 +37,7 @@ enum class Feature : uint8_t {
   dismissals,      // a former client master tells when its clients have left
   script_returns,  // the sequencer tells whether a script has stayed in its partition
   slot_bundles,    // bundles go on behind a push, and exist in a sharded cluster
+  offset_queries,  // the client master tells other members all replication offsets
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

@@ -10,6 +10,7 @@
 #include "server/admin/sentinel/master_handover.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/master_switches.h"
+#include "server/admin/sentinel/member_offsets.h"
 #include "server/admin/sentinel/sentinel_port.h"
 #include "server/routing/shared_data.h"
 
@@ -23,6 +24,7 @@ class ClusterAdmin final : public ClusterObserver {
         master_handover_(node, cluster),
         master_switches_(node, cluster),
         master_queries_(node),
+        master_offsets_(node),
         sentinel_port_(node),
         monitor_(node, cluster),
         pause_(node, cluster),
@@ -35,6 +37,8 @@ class ClusterAdmin final : public ClusterObserver {
   [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
 
   [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
+
+  [[nodiscard]] MasterOffsets& master_offsets() { return master_offsets_; }
 
   [[nodiscard]] SentinelPort& sentinel_port() { return sentinel_port_; }
 
@@ -67,6 +71,7 @@ class ClusterAdmin final : public ClusterObserver {
   MasterHandover master_handover_;
   MasterSwitches master_switches_;
   MasterQueries master_queries_;
+  MasterOffsets master_offsets_;
   SentinelPort sentinel_port_;
   ClusterMonitor monitor_;
   ClusterPause pause_;

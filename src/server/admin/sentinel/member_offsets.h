@@ -8,6 +8,8 @@
 #include <map>
 
 #include "base/ids.h"
+#include "cluster/member/notification.h"
+#include "server/admin/cluster/cluster_view.h"
 
 namespace quoris::server {
 
@@ -25,5 +27,23 @@ using MemberOffsets = std::map<NodeNumber, MemberOffset>;
 // Returns this node's offset and, if it is a primary, those of the others. They are behind by
 // what they lack of its partitions, so a spare is never behind. REQUIRES: the node is in a cluster.
 [[nodiscard]] MemberOffsets member_offsets(Modules& node);
+
+// The offsets as the client master shows them, for the sentinel port of any member.
+class MasterOffsets {
+ public:
+  explicit MasterOffsets(Modules& node) : node_(node) {}
+
+  // Returns null while the master is being asked, which takes at most 0.1 s. If it can't answer,
+  // the offsets of its last answer remain. REQUIRES: this node is a member.
+  [[nodiscard]] const MemberOffsets* find(const ClusterView& view);
+
+  void answer(const member::Notification& question);
+
+ private:
+  Modules& node_;
+  MemberOffsets offsets_;
+  uint64_t valid_until_ns_ = 0;
+  bool is_asking_ = false;
+};
 
 }  // namespace quoris::server

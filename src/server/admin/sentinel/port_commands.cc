@@ -263,11 +263,16 @@ void port_query(PortCall& call) {
 
 void port_replicas(PortCall& call) {
   SentinelView view = call.view();
-  view.offsets = member_offsets(call.node);
   if (view.source) {
     // The master is the source, and a standby follows it as a whole.
     const uint64_t applied = call.node.replicaof.status().applied_offset;
     for (const auto& one : view.cluster.map().members) view.offsets[one.number].offset = applied;
+  } else if (call.node.shared_data != nullptr) {
+    const MemberOffsets* const offsets =
+        call.node.cluster_admin->master_offsets().find(view.cluster);
+    call.waits = offsets == nullptr;
+    if (call.waits) return;
+    view.offsets = *offsets;
   }
   write_replicas(call.reply, view, call.arguments.back());
 }

@@ -51,7 +51,13 @@ void handle_sentinel_masters(NodeContext& context) { reply_about_master(context,
 
 void handle_sentinel_sentinels(NodeContext& context) { reply_named(context, &write_sentinels); }
 
-void handle_sentinel_replicas(NodeContext& context) { reply_named(context, &write_replicas); }
+void handle_sentinel_replicas(NodeContext& context) {
+  Modules& node = context.node();
+  SentinelView view =
+      sentinel_view(node, cluster_view_for(node, context.session()), SentinelChannel::data_port);
+  if (node.shared_data != nullptr) view.offsets = member_offsets(node);
+  write_replicas(context.reply(), view, context.arguments().back());
+}
 
 void handle_sentinel_ckquorum(NodeContext& context) { reply_named(context, &write_quorum); }
 
