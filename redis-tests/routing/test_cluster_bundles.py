@@ -1,4 +1,4 @@
-"""Pipelines at a spare, which forwards their commands in bundles."""
+"""Pipelines at a node that forwards their commands in bundles."""
 
 import random
 
@@ -27,6 +27,35 @@ def replies_until_end(client, commands):
     return replies
 
 
+def check_random_pipelines(test, node, oracle, keys):
+    rng = random.Random(1)
+    for protocol in (2, 3):
+        with node.client(protocol) as ours, oracle.client(protocol) as theirs:
+            for client in (ours, theirs):
+                client.call("ACL", "SETUSER", "app", "on", ">secret", "~k*", "+@all")
+                client.call("AUTH", "app", "secret")
+            for _ in range(15):
+                lines = [rng.choice(COMMANDS).format(rng.choice(keys))
+                         for _ in range(rng.randrange(2, 150))]
+                commands = [line.split() for line in ";".join(lines).split(";")]
+                test.assertEqual(replies_until_end(ours, commands),
+                                 replies_until_end(theirs, commands))
+
+
+class ShardedBundles(FollowingTest):
+    def test_random_pipelines_get_the_replies_of_redis_and_reach_a_follower(self):
+        nodes = self.cluster(3, "--partitions", 4)
+        nodes.wait_settled()
+        oracle, follower = self.redis(), self.redis()
+        keys = [f"k{{tag}}{number}" for number in range(8)] + ["k0"]
+        primary = nodes.primary_of(keys[0])
+        follow(follower, primary)
+        node = nodes.others(primary)[0]
+        check_random_pipelines(self, node, oracle, keys)
+        self.assertGreater(counter(node, "request_bundles"), 100)
+        self.assert_same(follower, primary)
+
+
 class Bundles(FollowingTest):
     def setUp(self):
         self.nodes = self.cluster(3, "--auto-split", "no")
@@ -48,18 +77,7 @@ class Bundles(FollowingTest):
     def test_random_pipelines_get_the_replies_of_redis_and_reach_a_follower(self):
         oracle, follower = self.redis(), self.redis()
         follow(follower, self.primary)
-        rng = random.Random(1)
-        for protocol in (2, 3):
-            with self.spare.client(protocol) as ours, oracle.client(protocol) as theirs:
-                for client in (ours, theirs):
-                    client.call("ACL", "SETUSER", "app", "on", ">secret", "~k*", "+@all")
-                    client.call("AUTH", "app", "secret")
-                for _ in range(15):
-                    lines = [rng.choice(COMMANDS).format(f"k{rng.randrange(5)}")
-                             for _ in range(rng.randrange(2, 150))]
-                    commands = [line.split() for line in ";".join(lines).split(";")]
-                    self.assertEqual(replies_until_end(ours, commands),
-                                     replies_until_end(theirs, commands))
+        check_random_pipelines(self, self.spare, oracle, [f"k{number}" for number in range(5)])
         self.assertGreater(counter(self.spare, "request_bundles"), 200)
         self.assert_same(follower, self.primary)
 

@@ -166,19 +166,21 @@ class Offsets(unittest.TestCase):
     def check_offsets(self, cluster):
         master = cluster.master()
         member = next(node for node in cluster.others(master) if node is not cluster.leader())
+        bystander = next(node for node in cluster.others(master) if node is not member)
 
         def offsets():
             """The master's offset, and the member's in INFO, ROLE and SENTINEL REPLICAS."""
             info, port = master.info("replication"), str(member.port)
             shown = re.findall(rf"port={port},state=online,offset=(\d+)", str(info))
             shown += [each[2] for each in master.ask("ROLE")[2] if each[1] == port]
-            shown += [each["slave-repl-offset"] for each in cluster.query(master, "REPLICAS")
-                      if each["port"] == port]
+            for asked in (master, bystander):
+                shown += [each["slave-repl-offset"] for each in cluster.query(asked, "REPLICAS")
+                          if each["port"] == port]
             return int(info["master_repl_offset"]), list(map(int, shown))
 
         def is_in_sync():
             own = int(member.info("replication")["slave_repl_offset"])
-            return offsets() == (own, [own] * 3) and member.ask("ROLE")[4] == own
+            return offsets() == (own, [own] * 4) and member.ask("ROLE")[4] == own
 
         def while_frozen():
             cluster.wait(is_in_sync, "all offsets are equal", PATIENCE_S)
@@ -188,7 +190,7 @@ class Offsets(unittest.TestCase):
                 end, shown = offsets()
             finally:
                 member.release()
-            return len(shown) == 3 and (end, shown)
+            return len(shown) == 4 and (end, shown)
 
         master.ask("INCR", "counter")
         end, shown = cluster.wait(while_frozen, "it is listed before it is suspected", PATIENCE_S)

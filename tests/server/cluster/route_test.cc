@@ -31,6 +31,7 @@ constexpr auto kStrictOne = toggled(kOne, &ConnectionPolicy::is_strict);
 constexpr auto kAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_commands);
 constexpr auto kAtomicOne = toggled(kOne, &ConnectionPolicy::has_atomic_commands);
 constexpr auto kNotAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_writes);
+constexpr auto kNever = toggled(kNotAtomic, &ConnectionPolicy::skips_snapshots);
 constexpr auto kLink = toggled(kDefault, &ConnectionPolicy::has_fixed_routes);
 constexpr auto kDebugged = toggled(kDefault, &ConnectionPolicy::is_debugged);
 constexpr ConnectionPolicy kSlots{.levels = kOne.levels, .routes_itself = true};
@@ -108,6 +109,11 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
       {"MGET", kOne, {.spread = several_slots}, "split", kNoHint},
       {"MGET", kStrict, {.spread = several_slots, .has_replica = true}, "sequencer"},
       {"MGET", kAtomic, {.spread = several_slots}, "sequencer"},
+      {"MGET", kNever, {.spread = several_slots, .is_interleaved = true}, "split"},
+      {"MGET",
+       toggled(kNever, &ConnectionPolicy::is_strict),
+       {.spread = several_slots},
+       "sequencer"},
       {"MGET", kSlots, {.spread = several_slots}, "cross slot"},
       {"EXISTS", kDefault, {.spread = several_slots}, "snapshot"},
       {"TOUCH", kDefault, {.spread = several_slots}, "snapshot"},

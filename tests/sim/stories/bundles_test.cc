@@ -118,12 +118,32 @@ TEST_CASE("bundles: an error of the client's node keeps its place", "[sim][stori
 }
 
 TEST_CASE("bundles: a blocked client is served before the next command", "[sim][stories]") {
-  tell("bundles: a push does not end its bundle", [] {
+  tell("bundles: a command overtakes a blocked client", [] {
     Fixture f;
     f.cluster.connect(kPrimary).send("BLPOP y 0");
     f.client.send_pipeline({"INCR x", "RPUSH y job", "LPOP y"});
     return f.client.replies() == "1, 1, nil" && f.info("request_bundles") == 1;
   });
+}
+
+TEST_CASE("bundles: pushes end them only after one has met a blocked client", "[sim][stories]") {
+  Fixture f;
+  const std::vector<std::string> pushes = {"INCR x", "LPUSH y a", "ZADD z 1 a", "XADD b * f 1"};
+  const auto bundled = [&] {
+    const int before = f.info("request_bundle_commands");
+    f.client.send_pipeline(pushes);
+    f.client.replies();
+    return f.info("request_bundle_commands") - before;
+  };
+  f.cluster.connect(kPrimary).send("BLPOP other 0");
+  CHECK(bundled() == 4);
+  CHECK(f.info("request_bundles") == 1);
+  CHECK(f.info("request_bundles_expanded") == 0);
+  f.client.expect("DEL y", "1");
+  f.cluster.connect(kPrimary).send("BLPOP y 0");
+  CHECK(bundled() == 4);
+  CHECK(bundled() == 2);
+  CHECK(f.info("request_bundles_expanded") == 1);
 }
 
 TEST_CASE("bundles: keyspace events wait for the commit", "[sim][stories]") {
@@ -147,7 +167,17 @@ TEST_CASE("bundles: none is sent while a member runs an older release", "[sim][s
   });
 }
 
-TEST_CASE("bundles: the split waits for one, and ends their use", "[sim][stories]") {
+TEST_CASE("bundles: 0.5.0 gets none behind a push or after the split", "[sim][stories]") {
+  const bool is_unsplit = GENERATE(false, true);
+  tell("bundles: an older release gets a bundle", [is_unsplit] {
+    ScriptedCluster cluster({.is_unsplit = is_unsplit, .older_release = "0.5.0"});
+    Connection& client = cluster.connect();
+    client.send_pipeline({"RPUSH x a", "RPUSH x b"});
+    return client.replies() == "1, 2" && client.info_field("request_bundles") == 0;
+  });
+}
+
+TEST_CASE("bundles: the split waits for one, and then keeps slots apart", "[sim][stories]") {
   Fixture f;
   const Hold& request = f.cluster.hold<data::Request>(kCoordinator, {kPrimary});
   f.client.send_pipeline({"INCR x", "INCR y"});
@@ -180,6 +210,81 @@ TEST_CASE("bundles: only the replicas are asked to confirm their reads", "[sim][
   f.cluster.release(replicas);
   CHECK_FALSE(spares.has_matched);
   CHECK(f.client.replies() == "nil, nil");
+}
+
+// --- after the split ----------------------------------------------------------------------------
+
+TEST_CASE("bundles: consecutive commands of one slot share a request", "[sim][stories]") {
+  tell("bundles: a command of another slot joins", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    client.send_pipeline({"SADD {x}s a", "LPUSH {x}l a", "ZADD {x}z 1 a", "XADD x 1-1 f 1",
+                          "LLEN {x}l", "DEL x", "INCR y", "INCR y"});
+    return client.replies() == "1, 1, 1, 1-1, 1, 1, 1, 2" && client.ask("GET y") == "2" &&
+           client.info_field("request_bundles") == 2 &&
+           client.info_field("request_bundle_commands") == 8;
+  });
+}
+
+// Returns true if the pipeline's push to {x}l waits for its write of y, and its write of x doesn't.
+bool is_only_the_push_held(const std::vector<std::string>& pipeline) {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  Connection& other = cluster.connect(kPrimaryX);
+  const Hold& write = cluster.hold<data::Request>(kCoordinator, {kPrimaryY});
+  client.send_pipeline(pipeline);
+  const bool is_held = other.ask("GET x") == "1" && other.ask("LLEN {x}l") == "0";
+  cluster.release(write);
+  return is_held && client.replies().ends_with("OK, 1");
+}
+
+TEST_CASE("bundles: a push waits for a write in another slot", "[sim][stories]") {
+  tell("bundles: a write joins without waiting for lower ranks", [] {
+    return is_only_the_push_held({"SET y 1", "SET x 1", "RPUSH {x}l a"});
+  });
+}
+
+TEST_CASE("bundles: a push waits for a bundle with a write of a lower rank", "[sim][stories]") {
+  tell("bundles: later writes see only the last rank", [] {
+    return is_only_the_push_held({"SET y 1", "RPUSH {y}l a", "SET x 1", "RPUSH {x}l a"});
+  });
+}
+
+TEST_CASE("bundles: one waits for the locks of its own keys", "[sim][stories]") {
+  tell("bundles: a bundle ignores locks", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
+    cluster.connect().expect("MSET x 1 y 1", "OK");
+    client.send_pipeline({"INCR {x}free", "INCR {x}free"});
+    const bool has_passed = client.has_reply();
+    client.send_pipeline({"GET x", "GET x"});
+    cluster.release(apply);
+    return has_passed && client.replies() == "1, 2, 1, 1";
+  });
+}
+
+TEST_CASE("bundles: a slot's commands run once through a failover", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  const Hold& answer = cluster.hold<data::Answer>(kPrimaryX, {kCoordinator});
+  client.send_pipeline({"INCR x", "RPUSH {x}l a", "INCR x"});
+  cluster.await(answer);
+  cluster.kill({kPrimaryX});
+  CHECK(client.replies() == "1, 1, 2");
+  CHECK(client.ask("GET x") == "2");
+  CHECK(client.info_field("request_bundles") == 1);
+}
+
+TEST_CASE("bundles: an expansion is not counted as a script's redirect", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  cluster.with_fault_point_once(server::kBundleExpansionPoint, [&] {
+    client.send_pipeline({"INCR x", "GET x", "RPUSH y a"});
+  });
+  CHECK(client.replies() == "1, 1, 1");
+  CHECK(client.info_field("request_bundles_expanded") == 1);
+  CHECK(cluster.connect(kPrimaryX).info_field("transaction_redirects") == 0);
 }
 
 }  // namespace

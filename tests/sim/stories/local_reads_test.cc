@@ -132,6 +132,11 @@ TEST_CASE("local reads: a split read shows a state that has existed", "[sim][sto
   });
 }
 
+TEST_CASE("local reads: with `never`, a split read may show newer changes", "[sim][stories]") {
+  Fixture f({.settings = {{"atomic-multi-key-commands", "never"}}});
+  CHECK(f.read_while_y_lags({"MGET x y"}, [&] { f.write_y_then_x(); }) == "new old");
+}
+
 // --- stable replicas ----------------------------------------------------------------------------
 
 TEST_CASE("local reads: a replica that was readable hides an uncommitted write", "[sim][stories]") {

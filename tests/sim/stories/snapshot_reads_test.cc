@@ -48,6 +48,27 @@ TEST_CASE("snapshot reads: a write between two parts repeats the read", "[sim][s
   });
 }
 
+TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories]") {
+  Fixture f;
+  f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");
+  const auto write_y = [&] { f.writer.expect("SET y new", "OK"); };
+  CHECK(f.read_around(write_y, GENERATE("MGET x y", "MGET x y x")).starts_with("new old"));
+  f.reader.send_pipeline({"MGET x y", "SET x 1", "MGET x y", "SET y 2", "MGET x y", "SET x 3",
+                          "MGET x y", "SET y 4", "MGET x y", "MSET x 5 y 5"});
+  CHECK(f.reader.replies() == "new new, OK, 1 new, OK, 1 2, OK, 3 2, OK, 3 4, OK");
+  CHECK(f.writer.info_field("transaction_requests") == 0);
+}
+
+TEST_CASE("snapshot reads: with `never`, a primary still confirms its epoch", "[sim][stories]") {
+  Fixture f;
+  f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");
+  const Hold& check = f.cluster.hold<data::MapCheckRequest>(kPrimaryX, kReplicas);
+  f.reader.send("MGET x z y");
+  CHECK_FALSE(f.reader.has_reply());
+  f.cluster.release(check);
+  CHECK(f.reader.replies() == "old nil old");
+}
+
 TEST_CASE("snapshot reads: a flush changes every key", "[sim][stories]") {
   tell("reads: a flush changes no key", [] {
     Fixture f;

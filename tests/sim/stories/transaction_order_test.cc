@@ -2,6 +2,8 @@
 // docs/internals/requests.md, "Order of a connection", and
 // docs/internals/transactions.md, "Requests" and "Redirects".
 #include <catch2/catch.hpp>
+#include <string>
+#include <vector>
 
 #include "tests/sim/stories/scripted_cluster.h"
 
@@ -149,6 +151,115 @@ TEST_CASE("transaction order: a redirected script waits for a later request in f
     cluster.release(second);
     return client.replies() == "1, 2, 3";
   });
+}
+
+// Increments x, and also the key that is appended.
+constexpr const char* kStayingCall =
+    R"lua(EVAL "if ARGV[1] then redis.call('INCR', ARGV[1]) end )lua"
+    R"lua(return redis.call('INCR', 'x')" 1 x)lua";
+const std::string kCrossingCall = std::string(kStayingCall) + " y";
+
+struct RedirectedScript {
+  explicit RedirectedScript(Role node = kCoordinator, const Setup& setup = {})
+      : cluster(setup), client(cluster.connect(node)) {
+    client.expect(kCrossingCall, "1");
+  }
+
+  // Returns how many of the calls have run at the sequencer.
+  int sequenced(int count, const std::vector<std::string>& call = {kStayingCall}) {
+    const int before = other.info_field("transaction_requests");
+    for (int i = 0; i < count; ++i) {
+      client.send_pipeline(call);
+      REQUIRE_THAT(client.replies(), Catch::Matchers::Matches("(OK, QUEUED, )?[0-9]+"));
+    }
+    return other.info_field("transaction_requests") - before;
+  }
+
+  ScriptedCluster cluster;
+  Connection& client;
+  Connection& other = cluster.connect(kSequencer);
+};
+
+TEST_CASE("transaction order: a script returns after 16 calls in a row have stayed",
+          "[sim][stories]") {
+  RedirectedScript f(GENERATE(kCoordinator, kPrimaryX));
+  CHECK(f.sequenced(15) == 15);
+  CHECK(f.sequenced(1, {kCrossingCall}) == 1);
+  CHECK(f.sequenced(20) == 16);
+  CHECK(f.sequenced(1, {kCrossingCall}) == 1);
+  CHECK(f.sequenced(20, {"MULTI", kStayingCall, "EXEC"}) == 16);
+  CHECK(f.client.ask("MGET x y") == "58 3");
+}
+
+TEST_CASE("transaction order: other partitions wait for a script that has returned",
+          "[sim][stories]") {
+  tell("order: other lanes overtake a returned script", [] {
+    RedirectedScript f;
+    REQUIRE(f.sequenced(17) == 16);
+    const Hold& script = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+    f.client.send_pipeline({kCrossingCall, "GET y"});
+    f.cluster.release(script);
+    return f.client.replies() == "19, 2";
+  });
+}
+
+TEST_CASE("transaction order: a script that has returned waits for other partitions",
+          "[sim][stories]") {
+  tell("order: a returned script overtakes other lanes", [] {
+    RedirectedScript f;
+    REQUIRE(f.sequenced(17) == 16);
+    const Hold& push = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryY});
+    f.client.send_pipeline({"RPUSH {y}list a", kStayingCall});
+    const bool has_waited = f.other.ask("GET x") == "18";
+    f.cluster.release(push);
+    return has_waited && f.client.replies() == "1, 19";
+  });
+}
+
+TEST_CASE("transaction order: no script returns while a member runs an older release",
+          "[sim][stories]") {
+  tell("transactions: an older sequencer is asked whether a script stays", [] {
+    return RedirectedScript(kCoordinator, {.older_release = "0.5.0"}).sequenced(17) == 17;
+  });
+}
+
+// --- the replies of MULTI -----------------------------------------------------------------------
+
+TEST_CASE("transaction order: a forwarded block's replies leave in one write", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  Connection& other = cluster.connect();
+  const std::string second = GENERATE("INCR {x}n", "INCR y");
+  const int before = other.info_field("total_writes_processed");
+  client.send_pipeline({"MULTI", "INCR x", second, "EXEC"});
+  CHECK(client.replies() == "OK, QUEUED, QUEUED, 1 1");
+  CHECK(other.info_field("total_writes_processed") - before == 2);  // one is that of INFO
+}
+
+TEST_CASE("transaction order: only the unsent replies of a block wait for its EXEC",
+          "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  Connection& other = cluster.connect();
+  const Hold& exec = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  client.send_pipeline({"MULTI", "INCR x"});
+  CHECK(client.unparsed() == "+OK\r\n+QUEUED\r\n");
+  client.send_pipeline({"INCR x", "EXEC"});
+  CHECK(client.unparsed() == "+OK\r\n+QUEUED\r\n");
+  other.send_pipeline({"PING", "MULTI", "INCR x", "EXEC"});
+  CHECK(other.unparsed().starts_with("+PONG\r\n"));
+  cluster.release(exec);
+  CHECK(client.replies() == "OK, QUEUED, QUEUED, 1 2");
+  CHECK(other.replies() == "PONG, OK, QUEUED, 3");
+}
+
+TEST_CASE("transaction order: an uncertain EXEC keeps the replies of its block", "[sim][stories]") {
+  const bool closes = GENERATE(false, true);
+  ScriptedCluster cluster({.settings = {{"close-on-uncertain", closes ? "yes" : "no"}}});
+  Connection& client = cluster.connect();
+  cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  client.send_pipeline({"MULTI", "INCR x", "EXEC"});
+  CHECK(client.replies() == (closes ? "OK, QUEUED, closed" : "OK, QUEUED, -UNCERTAIN"));
 }
 
 }  // namespace
