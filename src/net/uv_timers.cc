@@ -69,8 +69,6 @@ void UvTimers::arm() {
 }
 
 void UvTimers::fire() {
-  uint64_t count = 0;
-  if (read(timer_.get(), &count, sizeof count) != sizeof count) return;
   armed_us_ = 0;
   const uint64_t now = now_us();
   const uint64_t last_id = last_id_;
@@ -85,6 +83,11 @@ void UvTimers::fire() {
     some = true;
   }
   arm();
+  // Setting the timerfd clears its expiration, so it has to be read only if no timer is left.
+  if (armed_us_ == 0) {
+    uint64_t expirations = 0;
+    [[maybe_unused]] const ssize_t size = read(timer_.get(), &expirations, sizeof expirations);
+  }
   if (some) loop_.request_turn();
 }
 

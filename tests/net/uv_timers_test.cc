@@ -1,5 +1,7 @@
 #include "net/uv_timers.h"
 
+#include <poll.h>
+
 #include <catch2/catch.hpp>
 #include <map>
 #include <string>
@@ -108,6 +110,17 @@ TEST_CASE("timers: one that schedules itself without delay does not hold the loo
   const int turns = edge.turns;
   pump_until(*edge.loop, [&] { return fired == 5; });
   CHECK(edge.turns >= turns + 5);
+}
+
+TEST_CASE("timers: the loop can sleep after a timer, whether or not another waits", "[net]") {
+  Edge edge;
+  UvTimers timers(*edge.loop);
+  if (GENERATE(false, true)) static_cast<void>(timers.schedule(UINT64_MAX, [] {}));
+  bool fired = false;
+  static_cast<void>(timers.schedule(100, [&] { fired = true; }));
+  pump_until(*edge.loop, [&] { return fired; });
+  pollfd backend{.fd = uv_backend_fd(edge.loop->raw()), .events = POLLIN, .revents = 0};
+  CHECK(poll(&backend, 1, 0) == 0);
 }
 
 TEST_CASE("timers: a huge delay waits, it does not wrap around", "[net]") {
