@@ -36,6 +36,10 @@ namespace {
 // progress to others sooner, but makes an idle node do more work.
 constexpr uint32_t kTicksBetweenScans = 4;
 
+// A node is idle after this long without a turn other than a tick's. By then the short timeouts of
+// its last requests are over. An idle node runs the ticks of one scan in a single wake-up.
+constexpr uint64_t kIdleAfterUs = 1'000'000;
+
 // The most bytes of frames that are buffered before begin(); the rest are dropped. A larger buffer
 // costs memory while the node loads its data, but other nodes have less to resend.
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
@@ -249,7 +253,7 @@ bool Replication::supports(topology::Feature feature) const {
 
 bool Replication::has_work() const {
   return replicator_ != nullptr &&
-         (has_events_ || !notifications_.empty() || replicator_->wants_turn());
+         (has_events_ || has_ticked_ || !notifications_.empty() || replicator_->wants_turn());
 }
 
 size_t Replication::memory() const { return replicator_ == nullptr ? 0 : replicator_->memory(); }
@@ -305,8 +309,8 @@ void Replication::tick() {
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
   is_silent_ = now_us > leased_us_ + timing().cut_off_after_us && !awaits_election(now_us);
-  is_tick_due_ = true;
-  has_events_ = true;
+  due_ticks_ = is_idle_ ? kTicksBetweenScans : 1;
+  has_ticked_ = true;
   routes_->tick(now_us);
   message_order_->keep_members(parts_.member.map(), now_us);
   std::erase_if(congested_since_us_, [this](const auto& each) {
@@ -314,7 +318,23 @@ void Replication::tick() {
   });
   topology::keep_members(malformed_from_, parts_.member.map());
   message_order_->drop_incomplete(now_us);
-  static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
+  // A node whose lease is about to end ticks at the full rate, so it is cut off just as soon.
+  is_idle_ = parts_.env.timers.coalesces_ticks() && ++quiet_ticks_ > ticks_in(kIdleAfterUs) &&
+             lease_until_us() > now_us + 2 * timing().tick_us * kTicksBetweenScans;
+  schedule_tick();
+}
+
+void Replication::schedule_tick() {
+  const uint64_t period_us = timing().tick_us * (is_idle_ ? kTicksBetweenScans : 1);
+  tick_timer_ =
+      parts_.env.timers.schedule(tick_delay_us(parts_.env, period_us), [this] { tick(); });
+}
+
+void Replication::note_activity() {
+  quiet_ticks_ = 0;
+  if (!std::exchange(is_idle_, false)) return;
+  parts_.env.timers.cancel(tick_timer_);
+  schedule_tick();
 }
 
 bool Replication::awaits_fork() const {
@@ -324,7 +344,9 @@ bool Replication::awaits_fork() const {
 void Replication::receive() {
   if (replicator_ == nullptr) return;
   parts_.member.busy().note_turn();
-  if (!std::exchange(has_events_, false)) return;
+  const bool has_ticked = std::exchange(has_ticked_, false);
+  if (has_events_ || !has_ticked) note_activity();
+  if (!std::exchange(has_events_, false) && !has_ticked) return;
   // Fault injection: leave the events queued until the next tick.
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   // Accusations come first, because a map or a frame may cause a retry.
@@ -349,29 +371,29 @@ void Replication::receive() {
   for (const auto& [from, withdrawal] : parts_.member.busy().take_granted()) {
     replicator_->on_withdrawn(from, withdrawal);
   }
-  if (std::exchange(is_tick_due_, false)) {
-    replicator_->tick();
-    for (const NodeNumber peer : replicator_->transfers().moving_links())
-      parts_.member.note_transfer(peer);
-    for (const NodeNumber peer : replicator_->transfers().bottlenecks())
-      parts_.member.note_bottleneck(peer);
-    if (++ticks_ % kTicksBetweenScans == 0) {
-      send_skip_notices(true);
-      send_tallies();
-      message_tally_->tick(parts_.member.map(), clock_us());
-      renew_sequencer_epoch();
-      const data::Replicator::Behind behind = replicator_->behind();
-      parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
-      parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
-      may_depart_ = !keeps_something();
-      parts_.member.set_has_hints(!may_depart_);
-      if (parts_.member.has_lease() && !awaits_fork()) {
-        readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
-                          parts_.env.clock.monotonic_ns() / kNsPerUs);
-      }
-    }
-  }
+  for (uint32_t left = std::exchange(due_ticks_, 0); left > 0; --left) tick_replicator();
   hand_over();
+}
+
+void Replication::tick_replicator() {
+  replicator_->tick();
+  for (const NodeNumber peer : replicator_->transfers().moving_links())
+    parts_.member.note_transfer(peer);
+  for (const NodeNumber peer : replicator_->transfers().bottlenecks())
+    parts_.member.note_bottleneck(peer);
+  if (++ticks_ % kTicksBetweenScans != 0) return;
+  send_skip_notices(true);
+  send_tallies();
+  message_tally_->tick(parts_.member.map(), clock_us());
+  renew_sequencer_epoch();
+  const data::Replicator::Behind behind = replicator_->behind();
+  parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
+  parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
+  may_depart_ = !keeps_something();
+  parts_.member.set_has_hints(!may_depart_);
+  if (parts_.member.has_lease() && !awaits_fork()) {
+    readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_, clock_us());
+  }
 }
 
 // Batch numbers restart with each epoch. A repeated proposal names an old epoch, and is refused.
@@ -558,7 +580,9 @@ void Replication::on_turn_end() {
     is_tally_final_ = has_published_all();
     send_tallies();
   }
-  if (std::exchange(has_sent_, false)) parts_.member.links().flush();
+  if (!std::exchange(has_sent_, false)) return;
+  parts_.member.links().flush();
+  note_activity();
 }
 
 bool Replication::send(NodeNumber to, const data::Frame& frame) {

@@ -359,6 +359,10 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if a frame that arrives before begin() should be buffered.
   [[nodiscard]] bool keeps_early(NodeNumber from, const data::Frame& frame);
   void tick();
+  void schedule_tick();
+  void tick_replicator();
+  // Ends the idle state, and restarts the time until the next one.
+  void note_activity();
   [[nodiscard]] bool keeps_something() const;
   [[nodiscard]] uint64_t lease_until_us() const;
   // Returns true if the end of the partition's move is not urgent: the partition has keys, and this
@@ -407,11 +411,15 @@ class Replication final : public DataPath, public store::BatchListener {
   bool is_tally_final_ = false;  // has_published_all(), as of the last turn's end
   bool may_depart_ = false;      // keeps_something() was false at the last scan
 
-  // Whether anything has happened since the last receive().
+  // Whether anything has happened since the last receive(), other than a tick.
   bool has_events_ = false;
+  bool has_ticked_ = false;
   LogIndex entered_map_{0};  // the map version that the replicator uses
-  bool is_tick_due_ = false;
+  TimerId tick_timer_{0};
+  uint32_t due_ticks_ = 0;  // which the replicator has yet to run
   uint32_t ticks_ = 0;
+  uint64_t quiet_ticks_ = 0;  // since the last activity
+  bool is_idle_ = false;
   bool is_leased_ = false;
   std::vector<LinkChange> links_;
   std::vector<Arrived> arrived_;

@@ -28,6 +28,8 @@ SENT_AGAIN_S = 1.0
 # TCP has just tried in vain, and would do so next after 12.6 s (what was sent) or 15 s (a call).
 BACKED_OFF_S = 7.5
 HEALED_S = 4.0
+# Per second. Most are for failure detection. Unaligned ticks would add about 60.
+IDLE_WAKE_UPS_MAX = 85
 
 
 def setUpModule():
@@ -213,6 +215,19 @@ class Observed(ClusterTest):
                 self.assertGreater(node.ask("MEMORY", "USAGE", key), 0)
             cluster.wait(lambda: all(node.info("keyspace").get("db0", "").startswith("keys=1,")
                                      for node in cluster.nodes), "every node shows the key", 5)
+
+
+class Idle(ClusterTest):
+    def test_periodic_tasks_share_wake_ups(self):
+        nodes = self.cluster(3).nodes
+
+        def wake_ups_in_a_second():
+            before, began = [node.wake_ups() for node in nodes], time.monotonic()
+            time.sleep(1)
+            count = min(node.wake_ups() - earlier for node, earlier in zip(nodes, before))
+            return count / (time.monotonic() - began)
+
+        self.assertTrue(any(wake_ups_in_a_second() < IDLE_WAKE_UPS_MAX for _ in range(10)))
 
 
 class Shrinking(Failures):

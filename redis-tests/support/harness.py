@@ -167,6 +167,11 @@ class Server:
     def cpu_s(self):
         return self.thread_times_s()[0]
 
+    def wake_ups(self):
+        """How often the server's thread has gone to sleep so far."""
+        with open(f"/proc/{self.pid}/status") as file:
+            return next(int(line.split()[1]) for line in file if line.startswith("voluntary_ctxt"))
+
     def kill(self):
         """At once, by its process id."""
         self.check_peak()

@@ -12,6 +12,7 @@
 #include <span>
 
 #include "base/ids.h"
+#include "base/units.h"
 
 namespace quoris {
 
@@ -53,6 +54,9 @@ class Timers {
 
   // Harmless for a timer that has fired or was cancelled.
   virtual void cancel(TimerId timer) = 0;
+
+  // Returns true if periodic work should share wake-ups; see tick_delay_us().
+  [[nodiscard]] virtual bool coalesces_ticks() const { return false; }
 };
 
 class Disk;  // base/disk.h
@@ -63,5 +67,14 @@ struct Env {
   Timers& timers;
   Disk& disk;
 };
+
+// Returns the delay until the next tick of periodic work. Wake-ups are most of an idle node's CPU
+// time, so coalesced ticks fall on the clock's multiples of their period. A delay is then between
+// a half and one and a half periods, and n successive delays last at least n - 0.5 periods.
+[[nodiscard]] inline uint64_t tick_delay_us(const Env& env, uint64_t period_us) {
+  if (!env.timers.coalesces_ticks()) return period_us;
+  const uint64_t delay_us = period_us - env.clock.monotonic_ns() / kNsPerUs % period_us;
+  return delay_us < period_us / 2 ? delay_us + period_us : delay_us;
+}
 
 }  // namespace quoris

@@ -34,6 +34,8 @@ class UvTimers final : public Timers {
   [[nodiscard]] TimerId schedule(uint64_t delay_us, std::function<void()> callback) override;
   void cancel(TimerId timer) override;
 
+  [[nodiscard]] bool coalesces_ticks() const override { return true; }
+
   // Timers that wait.
   [[nodiscard]] size_t size() const { return callbacks_.size(); }
 

@@ -71,6 +71,7 @@ Machine::Machine(World& world, Options options)
   facts_.more_heap_bytes = [this] {
     return life_ && life_->node ? modeled_heap_bytes(*life_->node) : 0;
   };
+  timers_.set_coalesces_ticks(world.options().coalesces_ticks);
   timers_.set_after_fired([this] { loop_.wake(); });
   loop_.set_after_turn([this] { after_turn(); });
   disk_.set_watcher(this);

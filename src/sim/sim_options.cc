@@ -277,6 +277,19 @@ constexpr std::array kRows = {
               return std::string(options.has_follower ? "yes" : "no");
             },
         .is_printed_if_given = true},
+    Row{.name = "coalesce-ticks",
+        .value = "yes|no",
+        .help = "Periodic tasks share wake-ups, as in a real server (default: no)",
+        .set = [](SimOptions& options, std::string_view value) -> Status {
+          if (value != "yes" && value != "no") return wrong(value, "yes or no");
+          options.coalesces_ticks = value == "yes";
+          return ok();
+        },
+        .get =
+            [](const SimOptions& options) {
+              return std::string(options.coalesces_ticks ? "yes" : "no");
+            },
+        .is_printed_if_given = true},
     Row{.name = "replication-factor",
         .value = "N",
         .help = "How many replicas of each (default: 3)",

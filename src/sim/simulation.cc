@@ -99,6 +99,7 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .hosts = options.hosts,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us,
+          .coalesces_ticks = options.coalesces_ticks,
           .lacks_numbers = options.is_search && World::rng_for(seed, "node numbers").chance(500),
           .is_growable = options.split != SplitMode::no};
 }

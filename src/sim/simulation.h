@@ -66,6 +66,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint16_t partitions = 32;
   SplitMode split = SplitMode::no;
   bool has_follower = false;  // see JournalChecker
+  bool coalesces_ticks = false;
   uint8_t replication_factor = topology::kReplicationFactorDefault;
   std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h

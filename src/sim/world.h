@@ -33,6 +33,7 @@ class World final : private NetworkWatcher {
     std::string hosts{};
     LinkQuality link = kUsualLink;
     uint64_t disk_latency_us = kUsualDiskUs;
+    bool coalesces_ticks = false;
     bool lacks_numbers = false;  // nodes act as if node numbers were about to run out
     bool is_growable =
         false;  // the cluster starts with one partition, and `partitions` is its capacity

@@ -325,7 +325,7 @@ void Node::tick() {
   // Not by the wall clock: where that jumps back, snapshots and the version ceiling would wait.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns >= next_second_ns_) {
-    next_second_ns_ = now_ns + kNsPerSecond;
+    next_second_ns_ = now_ns + tick_delay_us(runtime_.env(), kUsPerSecond) * kNsPerUs;
     const auto now_s = static_cast<int64_t>(now_ns / kNsPerSecond);
     if (stats.recent_latency.is_due(now_s)) {
       stats.recent_latency.note(client_latency(modules_), now_s);
@@ -360,7 +360,8 @@ void Node::tick() {
   cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
-  static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));
+  const uint64_t delay_us = tick_delay_us(runtime_.env(), period_us);
+  static_cast<void>(runtime_.env().timers.schedule(delay_us, [this] { tick(); }));
   note_turn();
 }
 

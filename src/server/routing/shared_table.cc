@@ -35,7 +35,8 @@ bool SharedTable::is_peer(NodeNumber number) const {
 }
 
 void SharedTable::tick() {
-  static_cast<void>(runtime_.env().timers.schedule(kTickUs, [this] { tick(); }));
+  const Env& env = runtime_.env();
+  static_cast<void>(env.timers.schedule(tick_delay_us(env, kTickUs), [this] { tick(); }));
   const topology::ClusterMap& map = runtime_.cluster()->map();
   for (auto peer = peers_.begin(); peer != peers_.end();) {
     const auto& [number, view] = *peer;

@@ -24,7 +24,8 @@ KeyExpiry::Slice KeyExpiry::run(int64_t now_ms, const store::Writer::Listeners& 
   while (store.lazy_pending() > 0 && !is_out_of_time(share)) store.free_some(kLazyFreeStep);
   finished = finished && store.lazy_pending() == 0;
   parts_.stats.expire_cycle_cpu_ns += parts_.env.clock.thread_cpu_ns() - cpu_before;
-  return {.finished = finished, .next_us = finished ? kExpiryRestUs : kExpiryPauseUs};
+  return {.finished = finished,
+          .next_us = finished ? tick_delay_us(parts_.env, kExpiryRestUs) : kExpiryPauseUs};
 }
 
 // Goes through every database in turn, from the one where the last slice ended.

@@ -126,6 +126,11 @@ class SimTimers final : public Timers {
   [[nodiscard]] TimerId schedule(uint64_t delay_us, std::function<void()> callback) override;
   void cancel(TimerId timer) override;
 
+  [[nodiscard]] bool coalesces_ticks() const override { return coalesces_ticks_; }
+
+  // Without this, periodic tasks have independent phases, which explores more of their orders.
+  void set_coalesces_ticks(bool coalesces) { coalesces_ticks_ = coalesces; }
+
   // The process is gone.
   void cancel_all();
 
@@ -161,6 +166,7 @@ class SimTimers final : public Timers {
   std::function<void()> after_fired_;
   uint64_t next_id_ = 1;
   bool paused_ = false;
+  bool coalesces_ticks_ = false;
 };
 
 // One process alone.

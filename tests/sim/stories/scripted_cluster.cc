@@ -35,6 +35,7 @@ World::Options world_options(const Setup& setup) {
                          .partitions = kPartitionCount,
                          .replication_factor = setup.replication_factor,
                          .link = {.latency_us = kLatencyUs},
+                         .coalesces_ticks = setup.coalesces_ticks,
                          .is_growable = setup.is_unsplit};
   if (setup.is_unsplit) options.settings.emplace_back("auto-split", "no");
   options.settings.insert(options.settings.end(), setup.settings.begin(), setup.settings.end());

@@ -81,6 +81,7 @@ struct Setup {
   std::string_view older_release = {};  // which kReplica2 announces
   bool has_large_items = false;         // items may span frames, and then hold() is unavailable
   uint8_t replication_factor = 3;       // `replicas` must not name fewer nodes
+  bool coalesces_ticks = false;
 };
 
 class ScriptedCluster;

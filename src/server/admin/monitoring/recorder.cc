@@ -75,7 +75,7 @@ void Recorder::tick(uint64_t now_ns) {
     observe_cluster();
   }
   if (is_second_over) {
-    next_second_ns_ = now_ns + kNsPerSecond;
+    next_second_ns_ = now_ns + tick_delay_us(node_.runtime.env(), kUsPerSecond) * kNsPerUs;
     if (node_.shared_data != nullptr) observe_replication();
     cluster_events_.observe_following(following_view(node_), node_.runtime.now_ms(), log_);
     const persistence::AppendLog* const log = node_.storage.durability().log();

@@ -52,7 +52,7 @@ void RoomReporter::tick(Modules& node) {
       node.storage.is_loading()) {
     return cluster->report_room(std::nullopt);
   }
-  due_ns_ = now_ns + kNsPerSecond;
+  due_ns_ = now_ns + tick_delay_us(node.runtime.env(), kUsPerSecond) * kNsPerUs;
   measured_ = cluster->map().version;
   if (!has_deleted_old_files_ && needs_disk_space(node.runtime) && has_all_data_replicated(node)) {
     has_deleted_old_files_ = true;

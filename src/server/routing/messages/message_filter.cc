@@ -15,7 +15,8 @@
 namespace quoris::server {
 namespace {
 
-// One extra tick covers a grant just before a tick, and one the drift of the clocks.
+// One extra tick covers a grant just before a tick. The other covers the drift of the clocks, and
+// the half period by which coalesced ticks can be early.
 constexpr uint64_t kFilterGrantTicks = MessageFilter::kLeaseUs / SharedTable::kTickUs + 2;
 constexpr uint64_t kFilterRenewalTicks = 4;
 // A node renews its leases for a minute after its last message.

@@ -24,7 +24,7 @@ class SpoolMerger final : private store::MergeTarget {
  public:
   SpoolMerger(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
-  // Called in each turn. The data path's ticks make a turn every 25 ms, so it needs no timer.
+  // Called in each turn. The data path makes a turn at least every 100 ms, so it needs no timer.
   void run(uint64_t now_us);
 
   [[nodiscard]] bool has_work() const { return round_ && round_->open == 0; }

@@ -22,7 +22,8 @@ World::Options second_site_options(const World& first) {
           .settings = first.options().settings,
           .partitions = static_cast<uint16_t>(rng.chance(500) ? 1 : 4),
           .link = first.options().link,
-          .disk_latency_us = first.options().disk_latency_us};
+          .disk_latency_us = first.options().disk_latency_us,
+          .coalesces_ticks = first.options().coalesces_ticks};
 }
 
 }  // namespace
