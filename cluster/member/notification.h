@@ -62,7 +62,7 @@ struct Notification {
     backlog_read = 51,
     // `text` is the DiskLevel of `subject`. Needs Feature::disk_levels.
     disk_level = 55,
-    // The query of STATUS DISKS. Without Feature::disk_queries, it is a `disk_level` without subject.
+    // The query of STATUS DISKS. Without Feature::disk_queries, `disk_level` stands in for it.
     disk_query = 56,
     // Asks a former client master how far it has dismissed its clients. Needs Feature::dismissals.
     dismissal = 90,

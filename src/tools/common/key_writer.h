@@ -2,9 +2,9 @@
 //
 // A key is written again after a transient error or a lost connection, and with the commands of its
 // own type if the server refuses its RESTORE. A stream is written without its counters if the
-// server has none. Any other refusal ends the run, but see skip_refused_keys(). Hanging up on a value
-// above `client-query-buffer-limit` counts as a refusal. The client must not be used otherwise
-// between put() and settle().
+// server has none. Any other refusal ends the run, but see skip_refused_keys(). Hanging up on a
+// value above `client-query-buffer-limit` counts as a refusal. The client must not be used
+// otherwise between put() and settle().
 #pragma once
 
 #include <bitset>
@@ -30,8 +30,8 @@ class KeyWriter {
 
   // From now on a key that the server refuses (too large, no memory, no permission) is added to
   // `left_out`, which outlives this, and no part of its value stays on the server. The key keeps
-  // its old value, because a large collection that replaces one is built under another name. A server that
-  // refuses MULTI or DEL but runs the commands behind it still ends the run.
+  // its old value, because a large collection that replaces one is built under another name. A
+  // server that refuses MULTI or DEL but runs the commands behind it still ends the run.
   void skip_refused_keys(LeftOut& left_out) { left_out_ = &left_out; }
 
   // `index` is the key's position in its source.
