@@ -23,14 +23,15 @@ constexpr auto kKindNames = std::to_array<std::string_view>(
     {"none",         "put_string",      "remove",      "expire",     "set_expiry",
      "append",       "set_range",       "flush",       "swap",       "put_collection",
      "set_elements", "remove_elements", "list_insert", "list_erase", "list_set",
-     "list_remove",  "set_field_times", "rename",      "split",      "move_key"});
+     "list_remove",  "set_field_times", "rename",      "split",      "move_key",
+     "grouped_split"});
 
 bool is_collection_kind(MutationKind kind) {
   return kind >= MutationKind::put_collection && kind <= MutationKind::set_field_times;
 }
 
 bool has_key(MutationKind kind) {
-  return kind != MutationKind::flush && kind != MutationKind::swap && kind != MutationKind::split;
+  return kind != MutationKind::flush && kind != MutationKind::swap && !store::is_split(kind);
 }
 
 // Its elements; the raw bytes if they are none (store::apply will refuse them).

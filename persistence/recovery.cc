@@ -218,7 +218,7 @@ bool Recovery::is_left_out(const store::Mutation& mutation) {
     needs_left_out_ = true;
   }
   if (needs_left_out_) return true;
-  if (mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::split) {
+  if (mutation.kind == store::MutationKind::flush || store::is_split(mutation.kind)) {
     return false;
   }
   if (mutation.kind != store::MutationKind::swap) {

@@ -299,8 +299,8 @@ int run_recover(const CommandLine& line) {
   auto required = control::RequiredReplicas::any;
   if (line.accepts_empty) required = control::RequiredReplicas::none;
   if (line.requires_complete) required = control::RequiredReplicas::all;
-  const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line,
-                                                      survivor.is_sharded, required);
+  const Status done = control::recover_as_new_cluster(
+      disk, rng, line.data_dir, &print_line, survivor.is_sharded, required, survivor.key_layout);
   if (!done) return fail(done.error());
   for (const std::string& text : survivor.transactions) print_line(text);
   return EXIT_SUCCESS;

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/planted.h"
 #include "base/tally.h"
 #include "base/vector_queue.h"
 #include "cluster/data/coordinator/answer_queue.h"
@@ -141,9 +142,13 @@ class Context {
 
   void on_fork();
 
+  [[nodiscard]] const KeyLayout& key_layout() const { return parts_.store.key_layout(); }
+
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const {
     if (parts_.partition_of) return parts_.partition_of(key);
-    return topology::partition_of(topology::slot_of(key), count_);
+    const bool is_plain = QUORIS_PLANTED("data: transactions and hints ignore key groups");
+    return topology::partition_of(is_plain ? key_slot::slot_of(key) : key_layout().slot_of(key),
+                                  count_);
   }
 
   [[nodiscard]] bool is_sequencer(PartitionIndex index) const {

@@ -105,7 +105,9 @@ double Replicator::share_replicated_at(NodeNumber node) {
 void Replicator::log_replica_states() {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
-  if (context_.parts().store.has_split()) replica_store.split(context_.now_ms());
+  if (context_.parts().store.has_split()) {
+    replica_store.split(context_.key_layout(), context_.now_ms());
+  }
   for (uint16_t i = 0; i < count(); ++i) {
     replica_store.keep(PartitionIndex{i}, partitions_[i]->replica().state(), context_.now_ms());
   }

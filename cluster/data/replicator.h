@@ -225,7 +225,7 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] bool is_fork_due(const topology::ClusterMap& map) const;
   // Returns false if the fork has to wait for the installation of a resync.
   [[nodiscard]] bool try_fork(const topology::ClusterMap& map);
-  void fork_replica();
+  void fork_replica(const KeyLayout& keys);
   void end_requests_at_fork();
   // Sends the hints and requests that have waited for a map or a link.
   void resume_waiting();

@@ -3,6 +3,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/replicator.h"
+#include "cluster/topology/key_groups.h"
 
 namespace quoris::data {
 
@@ -43,16 +44,16 @@ bool Replicator::try_fork(const topology::ClusterMap& map) {
   }
   parent.end_for_fork();
   local_reads_.note_all_changed();
-  fork_replica();
+  fork_replica(topology::key_layout_in(map));
   invalidations_.lose_track();
   return true;
 }
 
 // One batch of the log holds all of this, so that a crash leaves either one partition or all.
-void Replicator::fork_replica() {
+void Replicator::fork_replica(const KeyLayout& keys) {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
-  replica_store.split(context_.now_ms());
+  replica_store.split(keys, context_.now_ms());
   context_.on_fork();
   add_partitions();
   if (QUORIS_PLANTED("fork: keys and states are separate batches")) {

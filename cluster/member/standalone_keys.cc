@@ -9,6 +9,7 @@
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/split.h"
 #include "store/catalog_key.h"
 #include "store/catalog_records.h"
@@ -117,10 +118,11 @@ std::vector<StandaloneKeys::Share> StandaloneKeys::next_slice() {
     encoded.writes.add(*catalog, store::catalog_keyspace(store_, true), catalog->version());
     encoded.share.keys.emplace_back(store::kCatalogKey);
   }
+  const KeyLayout layout = topology::key_layout_in(member_.map());
   size_t bytes = 0;
   const auto add = [&](const store::Entry& entry) {
     const PartitionIndex partition =
-        topology::partition_of(topology::slot_of(entry.key()), partitions());
+        topology::partition_of(layout.slot_of(entry.key()), partitions());
     auto& [share, writes] = slice[partition];
     bytes -= share.writes.size();
     writes.add(entry, DbIndex{raw(partition)},

@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split_policy.h"
 
@@ -49,6 +50,7 @@ SetSetting write_owned(std::string_view prefix, const Member& member, const Decl
 
 bool would_prevent_split(const ClusterMap& map, const Setting& declared) {
   if (declared.name == kAutoSplitSetting) return declared.value == "no";
+  if (declared.name == kKeyGroupsSetting) return declared.value != key_groups_of(map);
   if (declared.name != "replication-factor") return false;
   const int64_t factor = parse_int64(declared.value).value_or(0);
   return factor > map.replication_wanted &&
@@ -152,12 +154,15 @@ std::vector<MapChange> inherit_placement(const ClusterMap& map, const Member& jo
   return changes;
 }
 
-std::string declaration_against_split(const ClusterMap& map) {
+std::string declaration_against_split(const ClusterMap& map, bool is_automatic) {
   if (QUORIS_PLANTED("declared: a split ignores pending declarations")) return {};
   const Adopted adopted = adopted_in(map).value_or(Adopted());
   for (const Member& member : map.members) {
     for (const Setting& declared : declaration_of(map, member).value_or(Declaration())) {
       if (!would_prevent_split(map, declared) || adopted.has(declared)) continue;
+      if (declared.name == kKeyGroupsSetting)
+        return member.name + " is configured with key-groups that the cluster has not adopted";
+      if (!is_automatic) continue;
       return fmt::format("{} is configured with {} {}", member.name, declared.name, declared.value);
     }
   }

@@ -64,9 +64,11 @@ struct Adopted {
 // has taken, unless it declares new ones. They precede its first replica.
 [[nodiscard]] std::vector<MapChange> inherit_placement(const ClusterMap& map, const Member& joiner);
 
-// Describes a pending declaration that would prevent an automatic split; empty if there is none.
+// Describes a pending declaration that would prevent a split, or that the split would make
+// impossible to adopt; empty if there is none.
 // Applying a map change must not depend on it, because an older release may replay that change.
-[[nodiscard]] std::string declaration_against_split(const ClusterMap& map);
+[[nodiscard]] std::string declaration_against_split(const ClusterMap& map,
+                                                    bool is_automatic = true);
 
 // Removes the declarations of former members.
 [[nodiscard]] std::vector<MapChange> forget_declarations(const ClusterMap& map);

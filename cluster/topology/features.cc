@@ -56,6 +56,7 @@ Release first_release_with(Feature feature) {
     case Feature::script_returns:
     case Feature::slot_bundles:
     case Feature::offset_queries:
+    case Feature::key_groups:
       return {.major_number = 0, .minor_number = 6};
   }
   return {};

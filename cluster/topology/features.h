@@ -38,6 +38,7 @@ enum class Feature : uint8_t {
   script_returns,  // the sequencer tells whether a script has stayed in its partition
   slot_bundles,    // bundles go on behind a push, and exist in a sharded cluster
   offset_queries,  // the client master tells other members all replication offsets
+  key_groups,      // store::DataFormat::key_groups, and the map's rules for `key-groups`
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

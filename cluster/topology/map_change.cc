@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/split.h"
@@ -294,6 +295,15 @@ Outcome Applier::apply(const SetSetting& change) {
   if (!is_name(change.name) || (change.value && change.value->size() > kSettingValueMax)) {
     return refuse(Refusal::invalid, "invalid setting");
   }
+  const bool changes_groups =
+      change.name == kKeyGroupsSetting && change.value.value_or("") != key_groups_of(map_);
+  if (changes_groups && !is_key_groups_text(change.value.value_or(""))) {
+    return refuse(Refusal::invalid, "invalid key groups");
+  }
+  if (changes_groups && map_.partitions.size() > 1 &&
+      !QUORIS_PLANTED("topology: key groups change after the split")) {
+    return refuse(Refusal::transition, std::string(kKeyGroupsAreFixed));
+  }
   std::vector<Setting>& settings = map_.settings;
   const auto at = std::ranges::lower_bound(settings, change.name, {}, &Setting::name);
   const bool is_set = at != settings.end() && at->name == change.name;
@@ -306,6 +316,7 @@ Outcome Applier::apply(const SetSetting& change) {
   } else {
     settings.insert(at, Setting{.name = change.name, .value = *change.value});
   }
+  if (changes_groups) abandon_split(map_, "the key groups changed");
   return Applied{};
 }
 

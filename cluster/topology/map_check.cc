@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/field_codec.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/split.h"
 
@@ -138,6 +139,7 @@ Status check_settings(const ClusterMap& map) {
     return is_name(setting.name) && setting.value.size() <= kSettingValueMax;
   };
   if (!std::ranges::all_of(map.settings, is_sound)) return wrong("a setting");
+  if (!is_key_groups_text(key_groups_of(map))) return wrong("the key groups");
   return ok();
 }
 
@@ -168,6 +170,9 @@ Status check_split_succession(const ClusterMap& before, const ClusterMap& after)
       is_growable(after) != is_growable(before) ||
       after.partitions.size() < before.partitions.size()) {
     return wrong("the count of partitions");
+  }
+  if (before.partitions.size() > 1 && key_groups_of(before) != key_groups_of(after)) {
+    return wrong("the key groups of a sharded cluster changed");
   }
   const bool is_same = is_sealed(before) == is_sealed(after) && is_split(before) == is_split(after);
   if (!is_same && before.partitions.front().epoch == after.partitions.front().epoch) {

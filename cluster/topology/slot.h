@@ -1,4 +1,5 @@
 // Slots and partitions. The functions live in base, because the store needs them for a split.
+// A key's slot depends on the cluster's key groups: see key_groups.h.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,5 @@ using key_slot::hash_tag;
 using key_slot::is_partition_count;
 using key_slot::kSlots;
 using key_slot::partition_of;
-using key_slot::slot_of;
 
 }  // namespace quoris::topology

@@ -58,6 +58,10 @@ SetSetting announce_slots_mode(NodeNumber member, bool has_mode) {
           .value = has_mode ? std::optional<std::string>("yes") : std::nullopt};
 }
 
+bool serves_slots(const ClusterMap& map, const Member& member) {
+  return has_slots_mode(map, member.number) || slots_ports_of(map, member) != SlotsPorts();
+}
+
 std::vector<MapChange> forget_slots_ports(const ClusterMap& map) {
   return forget_member_settings(map, kSlotsPortsOf);
 }

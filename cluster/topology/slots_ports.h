@@ -33,6 +33,9 @@ struct SlotsPorts {
 [[nodiscard]] bool has_slots_mode(const ClusterMap& map, NodeNumber member);
 [[nodiscard]] SetSetting announce_slots_mode(NodeNumber member, bool has_mode);
 
+// Returns true if the member has announced a slots port or that mode.
+[[nodiscard]] bool serves_slots(const ClusterMap& map, const Member& member);
+
 // Returns the changes that remove the ports of former members.
 [[nodiscard]] std::vector<MapChange> forget_slots_ports(const ClusterMap& map);
 

@@ -138,6 +138,10 @@ void review_split(ClusterMap& map) {
   if (!failure.empty()) fail_split(map, std::move(state), std::move(failure));
 }
 
+void abandon_split(ClusterMap& map, std::string_view reason) {
+  if (is_splitting(map)) fail_split(map, split_state(map), std::string(reason));
+}
+
 void divide_partition(ClusterMap& map) {
   QUORIS_ASSERT(is_unsplit(map));
   if (!QUORIS_PLANTED("split: the partitions keep the sealed epoch")) renew_only_epoch(map);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "cluster/topology/map_change.h"
 
@@ -22,6 +23,9 @@ void note_replacement(ClusterMap& map, NodeNumber newcomer);
 
 // Restores the invariant after any change of the map, by ending the attempt if necessary.
 void review_split(ClusterMap& map);
+
+// Ends the attempt that is under way, if any. `reason` completes "abandoned, because".
+void abandon_split(ClusterMap& map, std::string_view reason);
 
 // Divides the partition, whatever the phase. Also for dry runs and recovery.
 // REQUIRES: is_unsplit(map).

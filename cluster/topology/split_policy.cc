@@ -13,6 +13,7 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
@@ -41,9 +42,7 @@ bool has_outgrown_partition(const ClusterMap& map) {
   size_t members = 0;
   for (const Member& member : map.members) {
     if (!counts_for_split(map, member)) continue;
-    if (has_slots_mode(map, member.number) || slots_ports_of(map, member) != SlotsPorts()) {
-      return true;
-    }
+    if (serves_slots(map, member)) return true;
     ++members;
   }
   return members > map.replication_wanted + doubled_members(map).size();
@@ -52,6 +51,12 @@ bool has_outgrown_partition(const ClusterMap& map) {
 std::string member_obstacle(const ClusterMap& map, const Member& member) {
   if (member.departs && !is_vacated(map, member)) return member.name + " is being removed";
   if (member.state == MemberState::joining) return member.name + " is joining";
+  if (!key_groups_of(map).empty()) {
+    if (!supports(member, Feature::key_groups))
+      return member.name + " runs a release without key groups";
+    if (serves_slots(map, member))
+      return member.name + " has a slots port or the client mode slots, which key-groups excludes";
+  }
   if (member.state == MemberState::up || QUORIS_PLANTED("split: a member may be down")) return {};
   return member.name + " is not up; start or remove it";
 }

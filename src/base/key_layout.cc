@@ -45,6 +45,8 @@ Status KeyLayout::add_rule(std::string_view rule) {
     return bad_group_rule(rule, "never applies, because '*' comes before it");
   if (std::ranges::any_of(rule, [](uint8_t c) { return c < ' ' || c == 0x7F; }))
     return bad_group_rule(rule, "has a control character");
+  if (rule.find_first_of("\"'\\") != std::string_view::npos)
+    return bad_group_rule(rule, "has a quote or a backslash");
   const bool has_star = rule.find('*') != std::string_view::npos;
   if (has_star && rule.find(',') != std::string_view::npos)
     return bad_group_rule(rule, "has both ',' and '*': commas join only plain prefixes");
@@ -64,7 +66,8 @@ Status KeyLayout::add_rule(std::string_view rule) {
     prefixes_.push_back({.pattern = std::string(rule == kAllKeysRule ? "" : prefix), .name = name});
   }
   text_.append(text_.empty() ? "" : " ").append(rule);
-  return ok();
+  if (text_.size() <= kTextBytesMax) return ok();
+  return bad_group_rule(rule, "exceeds the limit of " + counted(kTextBytesMax, "byte") + " in all");
 }
 
 std::optional<std::string_view> KeyLayout::group_of(std::string_view key) const noexcept {

@@ -29,6 +29,8 @@ class KeyLayout {
   // A key is compared with each prefix in turn, so these limit the cost per key.
   static constexpr size_t kPrefixesMax = 32;
   static constexpr size_t kPrefixBytesMax = 128;
+  // The text shares one setting of the cluster map with a node's other declarations.
+  static constexpr size_t kTextBytesMax = 1024;
 
   // Has no groups.
   KeyLayout() = default;
@@ -39,7 +41,7 @@ class KeyLayout {
   // The rules with single spaces between them. Empty without groups.
   [[nodiscard]] const std::string& text() const noexcept { return text_; }
 
-  [[nodiscard]] bool has_groups() const noexcept { return !prefixes_.empty(); }
+  [[nodiscard]] bool has_groups() const noexcept { return !text_.empty(); }
 
   [[nodiscard]] Slot slot_of(std::string_view key) const noexcept {
     return has_groups() ? grouped_slot_of(key) : key_slot::slot_of(key);

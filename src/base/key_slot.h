@@ -27,6 +27,7 @@ inline constexpr uint32_t kSlots = 16384;
 // The part of the key that decides.
 [[nodiscard]] std::string_view hash_tag(std::string_view key) noexcept;
 
+// The slot that cluster clients compute. To place a key, use the cluster's KeyLayout instead.
 [[nodiscard]] Slot slot_of(std::string_view key) noexcept;
 
 // Both REQUIRE: is_partition_count(partitions).

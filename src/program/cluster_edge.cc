@@ -279,8 +279,7 @@ member::StartConfig ClusterEdge::start_config() const {
           .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()},
           .declaration = server::declaration_to_announce(context_.settings),
           .capacity = topology::kPartitionsDefault,
-          .serves_slots = values.cluster_client_mode == server::ClusterClientMode::slots ||
-                          announced_slots_ports(values) != topology::SlotsPorts()};
+          .serves_slots = server::serves_slots(values)};
 }
 
 void ClusterEdge::mark_departure() {

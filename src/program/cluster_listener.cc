@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/settings/client_port.h"
+
 namespace quoris::program {
 
 using server::ClientPort;
@@ -16,6 +18,9 @@ uint16_t port_to_announce(int64_t port, int64_t mapped) {
 }  // namespace
 
 Status check_slots_ports(const SettingValues& values) {
+  if (!values.key_groups.empty() && server::serves_slots(values)) {
+    return Error{Errc::invalid_argument, std::string(server::kGroupsExcludeSlots)};
+  }
   if (values.slots_replica_port != 0 && values.slots_port == 0) {
     return Error{Errc::invalid_argument, "slots-replica-port needs slots-port: set both"};
   }

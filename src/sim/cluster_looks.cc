@@ -43,8 +43,12 @@ const topology::ClusterMap* newest_map(World& world) {
   return newest;
 }
 
-Slot slot_of_target(std::string_view target) {
-  return topology::slot_of(target.substr(0, target.find('/')));
+Slot final_slot_of(const World& world, std::string_view key) {
+  return world.options().key_layout.slot_of(key);
+}
+
+Slot slot_of_target(const World& world, std::string_view target) {
+  return final_slot_of(world, target.substr(0, target.find('/')));
 }
 
 const raft::Configuration* newest_configuration(World& world) {
@@ -151,7 +155,7 @@ const topology::Partition& entry_in(const topology::ClusterMap& map, PartitionIn
 }
 
 PartitionIndex final_partition_of(const World& world, std::string_view key) {
-  return topology::partition_of(topology::slot_of(key), world.options().partitions);
+  return topology::partition_of(final_slot_of(world, key), world.options().partitions);
 }
 
 store::PartitionLayout layout_of(Machine& machine) {

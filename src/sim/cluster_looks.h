@@ -18,8 +18,11 @@ namespace quoris::sim {
 // The newest map that any node has applied; null: none.
 [[nodiscard]] const topology::ClusterMap* newest_map(World& world);
 
+// Returns the slot that the key has once the cluster has split, or in a fixed layout.
+[[nodiscard]] Slot final_slot_of(const World& world, std::string_view key);
+
 // Of the key that an action names, with a slash and a field behind it or not.
-[[nodiscard]] Slot slot_of_target(std::string_view target);
+[[nodiscard]] Slot slot_of_target(const World& world, std::string_view target);
 
 // Where the member's process runs; null: nowhere.
 [[nodiscard]] Machine* machine_of(World& world, NodeNumber number);

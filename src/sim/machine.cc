@@ -11,6 +11,7 @@
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/cluster_admin.h"
@@ -251,13 +252,16 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
       std::erase_if(config.settings, [&settings](const topology::Setting& setting) {
         return setting.name == topology::kOnDataLossSetting && !settings.is_given(setting.name);
       });
-      return config;
+    } else {
+      for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {
+        if (!settings.is_given(name)) continue;
+        config.settings.push_back(
+            {.name = std::string(name),
+             .value = server::format_setting(*server::find_setting(name), settings.values())});
+      }
     }
-    for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {
-      if (!settings.is_given(name)) continue;
-      config.settings.push_back(
-          {.name = std::string(name),
-           .value = server::format_setting(*server::find_setting(name), settings.values())});
+    if (const KeyLayout& keys = world_.options().key_layout; keys.has_groups()) {
+      config.settings.push_back({std::string(topology::kKeyGroupsSetting), keys.text()});
     }
   }
   return config;

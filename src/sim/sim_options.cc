@@ -119,6 +119,12 @@ Status set_split(SimOptions& options, std::string_view value) {
   return ok();
 }
 
+Status set_yes_or_no(bool& option, std::string_view value) {
+  if (value != "yes" && value != "no") return wrong(value, "yes or no");
+  option = value == "yes";
+  return ok();
+}
+
 Status set_factor(SimOptions& options, std::string_view value) {
   const Result<uint64_t> factor = number(value, 1, topology::kReplicationFactorMax);
   if (!factor) return factor.error();
@@ -264,14 +270,21 @@ constexpr std::array kRows = {
             },
         .is_of_demo = true,
         .is_printed_if_given = true},
+    Row{.name = "key-groups",
+        .value = "yes|no",
+        .help = "The cluster has key groups, which the seed draws (default: no)",
+        .set = [](SimOptions& options,
+                  std::string_view value) { return set_yes_or_no(options.has_key_groups, value); },
+        .get =
+            [](const SimOptions& options) {
+              return std::string(options.has_key_groups ? "yes" : "no");
+            },
+        .is_printed_if_given = true},
     Row{.name = "follower",
         .value = "yes|no",
         .help = "A follower reads the journal, and is compared at the end (default: no)",
-        .set = [](SimOptions& options, std::string_view value) -> Status {
-          if (value != "yes" && value != "no") return wrong(value, "yes or no");
-          options.has_follower = value == "yes";
-          return ok();
-        },
+        .set = [](SimOptions& options,
+                  std::string_view value) { return set_yes_or_no(options.has_follower, value); },
         .get =
             [](const SimOptions& options) {
               return std::string(options.has_follower ? "yes" : "no");
@@ -465,6 +478,20 @@ Status check_split_option(const SimOptions& options) {
   return ok();
 }
 
+Status check_key_groups_option(const SimOptions& options) {
+  if (!options.has_key_groups) return ok();
+  if (!options.shared)
+    return Error{Errc::invalid_argument, "sim: --key-groups needs --search or --shared"};
+  if (options.upgrade_from != nullptr) {
+    return contradiction("key-groups", "upgrade-from", "older releases have no key groups");
+  }
+  for (const std::string& name : options.scenarios) {
+    if (find_scenario(name)->allows_key_groups) continue;
+    return contradiction("key-groups", "scenario", name + " places its keys itself");
+  }
+  return ok();
+}
+
 Status check_acts(const SimOptions& asked) {
   const SimOptions options = asked.demo ? demo_options(asked) : asked;
   for (const Act& act : options.acts) {
@@ -532,6 +559,7 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
   if (Status possible = check_faults(options); !possible) return possible;
   if (Status possible = check_upgrade(options); !possible) return possible;
   if (Status possible = check_split_option(options); !possible) return possible;
+  if (Status possible = check_key_groups_option(options); !possible) return possible;
   return check_acts(options);
 }
 

@@ -101,7 +101,8 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .disk_latency_us = options.disk_latency_us,
           .coalesces_ticks = options.coalesces_ticks,
           .lacks_numbers = options.is_search && World::rng_for(seed, "node numbers").chance(500),
-          .is_growable = options.split != SplitMode::no};
+          .is_growable = options.split != SplitMode::no,
+          .key_layout = options.key_layout};
 }
 
 std::string complaint_of(const Checker& checker, std::string_view text) {
@@ -263,7 +264,7 @@ void Run::add_checkers() {
     checkers_.insert(checkers_.end(),
                      {&hints_, &tombstones_, &commits_, &service_, &availability_});
     if (options_.upgrade_from != nullptr) checkers_.push_back(&releases_);
-    if (options_.split != SplitMode::no) checkers_.push_back(&split_);
+    if (options_.split != SplitMode::no || options_.has_key_groups) checkers_.push_back(&split_);
     workload_.set_tagged();
   }
 }

@@ -65,7 +65,8 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
   uint16_t partitions = 32;
   SplitMode split = SplitMode::no;
-  bool has_follower = false;  // see JournalChecker
+  bool has_key_groups = false;  // the seed draws them into `key_layout`
+  bool has_follower = false;    // see JournalChecker
   bool coalesces_ticks = false;
   uint8_t replication_factor = topology::kReplicationFactorDefault;
   std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
@@ -82,6 +83,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   std::vector<std::pair<std::string, std::string>> settings;  // of every node; the last one counts
   std::optional<Workload::Weights> weights;                   // instead of `workload`
   std::string hosts{};  // like `racks`: machines with the same letter announce the same host
+  KeyLayout key_layout{};
   LinkQuality link = World::kUsualLink;
   uint64_t disk_latency_us = World::kUsualDiskUs;
   uint64_t fault_gap_us = FaultDriver::Options().gap_us;

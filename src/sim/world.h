@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/key_layout.h"
 #include "sim/machine.h"
 #include "sim/observer.h"
 #include "sim/run_hash.h"
@@ -37,6 +38,7 @@ class World final : private NetworkWatcher {
     bool lacks_numbers = false;  // nodes act as if node numbers were about to run out
     bool is_growable =
         false;  // the cluster starts with one partition, and `partitions` is its capacity
+    KeyLayout key_layout{};  // only the founder is told, and puts it in the map
   };
 
   explicit World(const Options& options);

@@ -15,12 +15,13 @@ enum class DataFormat : uint8_t {
   renames = 6,      // the log may hold rename mutations
   modules = 7,      // there may be JSON documents and Bloom filters
   // 8 is the format of a staged resync, which no store needs.
-  growable = 9,    // keyspaces follow the capacity, and log and snapshots may hold split mutations
-  journal = 10,    // there may be a journal (journal/stored_journal.h)
-  key_moves = 11,  // the log may hold move_key mutations
-  search = 12,     // there may be definitions of indexes (catalog_key.h)
+  growable = 9,     // keyspaces follow the capacity, and log and snapshots may hold split mutations
+  journal = 10,     // there may be a journal (journal/stored_journal.h)
+  key_moves = 11,   // the log may hold move_key mutations
+  search = 12,      // there may be definitions of indexes (catalog_key.h)
+  key_groups = 13,  // keys are placed by key groups, and there may be grouped_split mutations
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::search;
+inline constexpr DataFormat kNewestFormat = DataFormat::key_groups;
 
 }  // namespace quoris::store

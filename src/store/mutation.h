@@ -55,7 +55,12 @@ enum class MutationKind : uint8_t {
   split = 18,  // one partition becomes `count` partitions, key empty (write/split.h)
   // A rename whose source is in the database `other_db`.
   move_key = 19,
+  grouped_split = 20,  // a split by the key groups in `value`
 };
+
+[[nodiscard]] constexpr bool is_split(MutationKind kind) {
+  return kind == MutationKind::split || kind == MutationKind::grouped_split;
+}
 
 [[nodiscard]] constexpr bool is_rename(MutationKind kind) {
   return kind == MutationKind::rename || kind == MutationKind::move_key;
@@ -72,6 +77,7 @@ enum class MutationKind : uint8_t {
     case MutationKind::swap:
     case MutationKind::rename:
     case MutationKind::split:
+    case MutationKind::grouped_split:
     case MutationKind::move_key:
       return false;
     case MutationKind::set_expiry:

@@ -85,7 +85,9 @@ void Store::reset() {
   std::ranges::fill(db_versions_, kNoVersion);
   begin_origins();
   if (QUORIS_PLANTED("store: a dropped snapshot leaves the store split")) return;
-  if (std::exchange(has_split_, false)) partitions_ = PartitionCount{1};
+  if (!std::exchange(has_split_, false)) return;
+  partitions_ = PartitionCount{1};
+  key_layout_ = {};
 }
 
 size_t Store::free_some(size_t work_max) {

@@ -15,6 +15,7 @@
 
 #include "base/breath.h"
 #include "base/hash.h"
+#include "base/key_layout.h"
 #include "base/partition_count.h"
 #include "store/collections/collection_limits.h"
 #include "store/data_format.h"
@@ -78,13 +79,19 @@ class Store {
   // Returns true if a split mutation has raised partitions() (write/split.h).
   [[nodiscard]] bool has_split() const { return has_split_; }
 
+  // How keys are placed in partitions(). It has no groups before a split. The reference stays
+  // valid as long as the store.
+  [[nodiscard]] const KeyLayout& key_layout() const { return key_layout_; }
+
   // Called before recovery. The store of a growable cluster always starts with a count of 1.
-  void set_partitions(PartitionCount count, PartitionCapacity capacity);
+  // REQUIRES: `keys` has groups only if the count is above 1.
+  void set_partitions(PartitionCount count, PartitionCapacity capacity, KeyLayout keys = {});
 
   // Indexes about `work_max` more keys by partition, which a split then need not do. Returns true
   // if none is left. Later changes keep the indexes current, but a flushed database starts over.
+  // So do all databases if `keys` differs from the last call.
   // REQUIRES: no change is under way, as one may be during a breath.
-  bool prepare_split(size_t work_max);
+  bool prepare_split(const KeyLayout& keys, size_t work_max);
   void cancel_split();
 
   // The bytes of those indexes, which memory() leaves out.
@@ -197,6 +204,7 @@ class Store {
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
   void swap_dbs(DbIndex a, DbIndex b, Version version);
   [[nodiscard]] bool split(const Mutation& mutation);
+  void use_key_layout(KeyLayout keys);
 
   [[nodiscard]] Keyspace& db_on_demand(DbIndex db);
   void list_all_partitions();
@@ -207,6 +215,7 @@ class Store {
   Tally::Sum split_memory_ = Tally::make_sum();
   PartitionCount partitions_{1};
   PartitionCapacity capacity_{1};
+  KeyLayout key_layout_;
   bool has_split_ = false;
   bool is_preparing_split_ = false;
   std::vector<Keyspace> databases_;                   // never grows

@@ -44,14 +44,14 @@ void measure(uint64_t keys, bool prepares) {
     double total_ms = 0;
     double longest_ms = 0;
     for (bool is_prepared = false; !is_prepared;) {
-      const double ms = cpu_ms_of([&] { is_prepared = store.prepare_split(1000); });
+      const double ms = cpu_ms_of([&] { is_prepared = store.prepare_split({}, 1000); });
       total_ms += ms;
       longest_ms = std::max(longest_ms, ms);
     }
     fmt::print("preparation: {:.0f} ms, longest slice {:.1f} ms, {:.1f} bytes per key\n", total_ms,
                longest_ms, static_cast<double>(store.split_memory()) / static_cast<double>(keys));
   }
-  const double ms = cpu_ms_of([&] { apply(store, split_mutation(kCapacity, kNoVersion)); });
+  const double ms = cpu_ms_of([&] { apply(store, split_mutation(kCapacity, {}, kNoVersion)); });
   QUORIS_ASSERT(store.has_split());
   fmt::print("{} split: {:.1f} ms; {} MiB before, {} MiB after\n",
              prepares ? "prepared" : "unprepared", ms, memory >> 20, store.memory() >> 20);

@@ -130,7 +130,7 @@ class Node : Relocator {
 
   void split() {
     const store::Mutation mutation =
-        store::split_mutation(kCapacity, bench.store.versions().next(bench.now_ms));
+        store::split_mutation(kCapacity, {}, bench.store.versions().next(bench.now_ms));
     REQUIRE(store::apply(bench.store, mutation));
     log.emit(mutation);
   }
@@ -219,10 +219,10 @@ TEST_CASE("split: a preparation beside random commands changes no result", "[com
     for (int round = 0; round < 60; ++round) {
       prepared.run_round();
       plain.run_round();
-      if (round >= 20) prepared.bench.store.prepare_split(1 + seed % 11);
+      if (round >= 20) prepared.bench.store.prepare_split({}, 1 + seed % 11);
       if (round == 30 && seed % 5 == 0) prepared.bench.store.cancel_split();
     }
-    if (prepared.bench.store.prepare_split(0)) ++completed;
+    if (prepared.bench.store.prepare_split({}, 0)) ++completed;
     plain.split();
     prepared.split();
     REQUIRE(testing::difference(prepared.bench.store, plain.bench.store).value_or("") == "");
@@ -248,15 +248,15 @@ TEST_CASE("split: a table may shrink and grow during the preparation", "[command
   const auto key = [](int i) { return (i % 3 == 0 ? "{tag}" : "") + std::to_string(i); };
   for (int i = 0; i < kKeys; ++i) node.run({"SET", key(i), "old"});
   const size_t memory = node.bench.store.memory();
-  REQUIRE_FALSE(node.bench.store.prepare_split(kKeys));
+  REQUIRE_FALSE(node.bench.store.prepare_split({}, kKeys));
   CHECK(node.bench.store.split_memory() > 0);
   CHECK(node.bench.store.memory() == memory);  // so it causes no eviction
   for (int i = 0; i < 2 * kKeys; ++i) {
-    if (i % 100 == 0) node.bench.store.prepare_split(1);
+    if (i % 100 == 0) node.bench.store.prepare_split({}, 1);
     if (i >= kKeys) node.run({"SET", key(i), "new"});
     if (i < kKeys && i % 20 != 0) node.run({"DEL", key(i)});
   }
-  REQUIRE_FALSE(node.bench.store.prepare_split(0));
+  REQUIRE_FALSE(node.bench.store.prepare_split({}, 0));
   node.split();
   check_partitions(node.bench.store);
   size_t keys = 0;
@@ -303,7 +303,7 @@ TEST_CASE("split: a mutation that doesn't fit the store is refused", "[command]"
   for (const int capacity : {0, 3, 4, 16}) {
     for (Store* target : {&growable, &standalone}) {
       CHECK_FALSE(store::apply(
-          *target, store::split_mutation(static_cast<PartitionCapacity>(capacity), {})));
+          *target, store::split_mutation(static_cast<PartitionCapacity>(capacity), {}, {})));
       CHECK_FALSE(target->has_split());
     }
   }

@@ -103,7 +103,7 @@ TEST_CASE("request-timeout: it decides when a command without a primary fails", 
   world.queue().run_until(5 * kUsPerSecond);
   const topology::ClusterMap& map = world.machine(0).member()->map();
   std::string key = "k";
-  while (map.find(map.partition_of(topology::slot_of(key)))->primary.node !=
+  while (map.find(map.partition_of(key_slot::slot_of(key)))->primary.node !=
          world.machine(2).member()->number()) {
     key += 'k';
   }

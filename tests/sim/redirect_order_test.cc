@@ -40,7 +40,7 @@ struct RedirectBench {
   size_t primary_of(const std::string& key) {
     const auto& partitions = world.machine(0).member()->map().partitions;
     const PartitionIndex partition =
-        topology::partition_of(topology::slot_of(key), static_cast<uint32_t>(partitions.size()));
+        topology::partition_of(key_slot::slot_of(key), static_cast<uint32_t>(partitions.size()));
     const NodeNumber node = partitions[raw(partition)].primary.node;
     size_t machine = 0;
     while (world.machine(machine).member()->number() != node) ++machine;

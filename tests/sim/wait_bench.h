@@ -42,7 +42,7 @@ struct WaitBench {
   const topology::Partition& partition_of(const std::string& key) {
     const auto& partitions = world.machine(0).member()->map().partitions;
     return partitions[raw(
-        topology::partition_of(topology::slot_of(key), static_cast<uint32_t>(partitions.size())))];
+        topology::partition_of(key_slot::slot_of(key), static_cast<uint32_t>(partitions.size())))];
   }
 
   template <class Predicate>

@@ -209,7 +209,7 @@ TEST_CASE("timeline: a change before the split counts for all partitions", "[too
   };
   const std::string first = encode_fields(state_at(1, 0, {}));
   const std::string last = encode_fields(state_at(1, 2, {}));
-  const store::Mutation split = store::split_mutation(PartitionCapacity{2}, version_at(30));
+  const store::Mutation split = store::split_mutation(PartitionCapacity{2}, {}, version_at(30));
   scanner.on_batch(std::array{put(2, "0", first, 0)}, false);
   scanner.on_batch(std::array{put(0, "early", "", 10)}, false);
   scanner.on_batch(std::array{put(0, "late", "", 20)}, false);

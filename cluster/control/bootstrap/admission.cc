@@ -6,6 +6,7 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 
@@ -33,6 +34,10 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
   if (peer.version < bus::kVersionOfFifthRelease &&
       map.find_setting(topology::kIndexesSetting) != nullptr) {
     return refuse_older(peer, "doesn't support data format 12, which this cluster uses");
+  }
+  if (peer.version <= bus::kVersionOfFifthRelease &&
+      map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support key groups, which this cluster has configured");
   }
   return std::nullopt;
 }

@@ -16,6 +16,7 @@
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/split.h"
@@ -136,6 +137,11 @@ Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig&
   }
   LogIndex last = kFirst;
   for (topology::Setting& setting : settings) {
+    // No change can give groups to a map that has several partitions.
+    if (setting.name == topology::kKeyGroupsSetting) {
+      map.put_setting(setting.name, std::move(setting.value));
+      continue;
+    }
     last = LogIndex{raw(last) + 1};
     const auto set = topology::apply(
         map, last,

@@ -16,6 +16,7 @@
 #include "cluster/raft/configuration.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/losses.h"
 #include "cluster/topology/map_change.h"
 #include "cluster/topology/map_check.h"
@@ -106,11 +107,15 @@ class Rebuilder {
   Rebuilder(ClusterMap& map, NodeNumber self) : map_(map), self_(self) {}
 
   // A node serves nothing during a hold, or while its data has split and its map has not.
-  void end_split(bool is_sharded) {
+  void end_split(bool is_sharded, const KeyLayout& key_layout) {
     if (topology::is_splitting(map_)) {
       apply(topology::AbortSplit{.since = topology::split_state(map_).since});
     }
-    if (is_sharded && topology::is_unsplit(map_)) topology::divide_partition(map_);
+    if (!is_sharded || !topology::is_unsplit(map_)) return;
+    if (key_layout.text() != topology::key_groups_of(map_)) {
+      map_.put_setting(topology::kKeyGroupsSetting, key_layout.text());
+    }
+    topology::divide_partition(map_);
   }
 
   void keep_self_in_service() {
@@ -274,7 +279,7 @@ Status write_all(Disk& disk, const std::string& directory, const NodeFile& file,
 
 Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
                               const std::function<void(std::string_view)>& print, bool is_sharded,
-                              RequiredReplicas required) {
+                              RequiredReplicas required, const KeyLayout& key_layout) {
   Result<Kept> kept = read_kept(disk, rng, directory);
   if (!kept) return kept.error();
   const NodeNumber self = kept->file.number;
@@ -289,7 +294,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
 
   const ClusterMap before = *map;
   Rebuilder rebuilder(*map, self);
-  rebuilder.end_split(is_sharded);
+  rebuilder.end_split(is_sharded, key_layout);
   rebuilder.keep_self_in_service();
   rebuilder.give_up_others();
   const Holdings holdings = rebuilder.take_all_partitions();

@@ -16,6 +16,7 @@
 
 #include "base/disk.h"
 #include "base/env.h"
+#include "base/key_layout.h"
 
 namespace quoris::control {
 
@@ -26,9 +27,11 @@ enum class RequiredReplicas : uint8_t { none, any, all };
 // Errors: already_exists if a node runs in the directory; not_found if it holds no member of a
 // cluster, or too few replicas; corrupt, unsupported, those of the disk.
 // `is_sharded`: the node's data has several partitions, even if its Raft log has lost the split.
+// `key_layout` is then the layout of that data.
 [[nodiscard]] Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
                                             const std::function<void(std::string_view)>& print,
                                             bool is_sharded = false,
-                                            RequiredReplicas required = RequiredReplicas::any);
+                                            RequiredReplicas required = RequiredReplicas::any,
+                                            const KeyLayout& key_layout = {});
 
 }  // namespace quoris::control

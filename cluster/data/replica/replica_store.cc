@@ -181,10 +181,10 @@ void ReplicaStore::clear(PartitionIndex partition) {
   });
 }
 
-void ReplicaStore::split(int64_t now_ms) {
+void ReplicaStore::split(const KeyLayout& keys, int64_t now_ms) {
   QUORIS_ASSERT(is_writing_);
   const bool is_split =
-      write(store::split_mutation(layout_.capacity(), store_.versions().next(now_ms)));
+      write(store::split_mutation(layout_.capacity(), keys, store_.versions().next(now_ms)));
   QUORIS_ASSERT(is_split);
 }
 
@@ -229,7 +229,7 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
            (mutation.kind == MutationKind::swap && !is_valid_swap(mutation)) ||
            (mutation.kind == MutationKind::move_key &&
             layout_.partition_of(mutation.other_db) != partition) ||
-           mutation.version > kVersionMax || mutation.kind == MutationKind::split;
+           mutation.version > kVersionMax || store::is_split(mutation.kind);
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;
   return mutations_;

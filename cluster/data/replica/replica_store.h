@@ -127,7 +127,7 @@ class ReplicaStore {
 
   void clear(PartitionIndex partition);
   // Divides partition 0 among all partitions. If that is done already, only logs that it is.
-  void split(int64_t now_ms);
+  void split(const KeyLayout& keys, int64_t now_ms);
   // Removes the values that a resync has delivered only in part (store/snapshot/value_parts.h).
   void drop_parts(PartitionIndex partition);
   void keep(PartitionIndex partition, const ReplicaState& state, int64_t now_ms);

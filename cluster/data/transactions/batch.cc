@@ -123,7 +123,7 @@ void Batch::advance() {
   if (!drop_cancelled()) return;
   if (std::exchange(needs_early_run_, false)) run_early();
   if (locks_.bytes() > context_.parts().transaction_bytes_max &&
-      (requests_.size() > 1 || !requests_.front().is_exempt_from_limit())) {
+      (requests_.size() > 1 || !requests_.front().is_exempt_from_limit(context_.key_layout()))) {
     return exceed_limit(TransactionFailure::too_large);
   }
   if (request_locks() || request_queries()) return;
@@ -435,8 +435,9 @@ Batch::Run Batch::run(Workspace& workspace) {
     if (transaction.needs.keys.size() > known_keys) predictor_.remember(transaction);
     reply_bytes += transaction.reply.size();
     if (!workspace.is_speculative()) {
-      result.is_too_large = outbox.open_bytes() > context_.parts().transaction_bytes_max &&
-                            (result.kept > 0 || !transaction.is_exempt_from_limit());
+      result.is_too_large =
+          outbox.open_bytes() > context_.parts().transaction_bytes_max &&
+          (result.kept > 0 || !transaction.is_exempt_from_limit(context_.key_layout()));
       if (result.is_too_large) break;
       ++result.kept;
       kept_mutations = outbox.open_batch().size();

@@ -4,7 +4,6 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/topology/slot.h"
 
 namespace quoris::data {
 
@@ -27,11 +26,11 @@ bool has_earlier_round(const Transaction& one, const Transaction& other) {
 
 }  // namespace
 
-bool Transaction::is_exempt_from_limit() const {
+bool Transaction::is_exempt_from_limit(const KeyLayout& layout) const {
   if (!names_keys || needs.is_whole || needs.keys.empty()) return false;
-  const Slot slot = topology::slot_of(needs.keys.front().name);
-  return is_splittable || std::ranges::all_of(needs.keys, [slot](const Needs::Key& key) {
-           return topology::slot_of(key.name) == slot;
+  const Slot slot = layout.slot_of(needs.keys.front().name);
+  return is_splittable || std::ranges::all_of(needs.keys, [&](const Needs::Key& key) {
+           return layout.slot_of(key.name) == slot;
          });
 }
 

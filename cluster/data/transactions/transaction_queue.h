@@ -16,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include "base/key_layout.h"
 #include "cluster/data/transactions/lock_set.h"
 #include "cluster/data/transport/messages.h"
 
@@ -62,7 +63,7 @@ struct Transaction {
 
   // Returns true if the request would also work without the sequencer, so that
   // `transaction-size-limit` must not fail it.
-  [[nodiscard]] bool is_exempt_from_limit() const;
+  [[nodiscard]] bool is_exempt_from_limit(const KeyLayout& layout) const;
 
   // A batch runs at QUORUM, or at ALL.
   [[nodiscard]] Level level() const {

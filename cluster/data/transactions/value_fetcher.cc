@@ -79,12 +79,12 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
     bytes += key.bytes();
     if (key.wanted != ValueFetch::always) new_bytes += key.bytes();
   }
-  if (bytes > limit() && !transaction.is_exempt_from_limit()) {
+  if (bytes > limit() && !transaction.is_exempt_from_limit(context_.key_layout())) {
     await_replicas(transaction, bytes);
     return false;
   }
   if (new_bytes > 0 && planned_bytes_ + new_bytes > limit() &&
-      !(transaction.runs_alone && transaction.is_exempt_from_limit())) {
+      !(transaction.runs_alone && transaction.is_exempt_from_limit(context_.key_layout()))) {
     transaction.runs_alone = true;
     return false;
   }

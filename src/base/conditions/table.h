@@ -96,6 +96,7 @@ enum class Condition : uint8_t {
   setting_pending,
   setting_overridden,
   setting_undeclared,
+  slots_with_key_groups,
   user_undeclared,
   passwords_differ,
   password_changing,

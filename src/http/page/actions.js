@@ -75,7 +75,8 @@ function showCopies(told) {
   });
   const isShared = known.status?.cluster;
   const partition = told.partitions === 1 ? "The only partition" : `Partition ${told.partition}`;
-  put($("found-place"), isShared ? `${partition}, slot ${told.slot}.` : "");
+  const group = told.group ? `, key group ${visible(told.group, 40)}` : "";
+  put($("found-place"), isShared ? `${partition}, slot ${told.slot}${group}.` : "");
 }
 
 let searches = 0;

@@ -67,9 +67,7 @@ void Build::sweep_next(Index& index, const IndexedKeys& keys, Work& work) {
 
 bool Build::is_done_in(const Scope& scope, const IndexedKeys& keys) const {
   const auto is_seen = [&](size_t partition) { return keys.is_in(scope, partition); };
-  const auto partition_of = [&](std::string_view key) {
-    return keys.partition_of(key_slot::slot_of(key));
-  };
+  const auto partition_of = [&](std::string_view key) { return keys.partition_of_key(key); };
   return std::ranges::none_of(queued_, is_seen, partition_of) &&
          std::ranges::none_of(cursors_, [&](const auto& one) { return is_seen(one.first); }) &&
          std::ranges::none_of(sweeping_, is_seen) && std::ranges::none_of(unswept_, is_seen);

@@ -20,7 +20,7 @@ store::Entry* IndexedKeys::find(std::string_view key, Slot slot) const {
 }
 
 store::Entry* IndexedKeys::find(std::string_view key) const {
-  return find(key, partitions() == 1 ? Slot{} : key_slot::slot_of(key));
+  return find(key, partitions() == 1 ? Slot{} : store_.key_layout().slot_of(key));
 }
 
 uint64_t IndexedKeys::scan(size_t partition, uint64_t cursor, const Schema& schema, Work& work,

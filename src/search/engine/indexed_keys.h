@@ -24,6 +24,10 @@ class IndexedKeys {
     return raw(key_slot::partition_of(slot, raw(store_.partitions())));
   }
 
+  [[nodiscard]] size_t partition_of_key(std::string_view key) const {
+    return partition_of(store_.key_layout().slot_of(key));
+  }
+
   // Accepts partitions(), for the end of the last one.
   [[nodiscard]] size_t first_slot(size_t partition) const {
     return partition * key_slot::kSlots / partitions();

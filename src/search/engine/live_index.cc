@@ -25,6 +25,7 @@ LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, stor
     store.count_memory_of(memory_);
   }
   dead_memory_.attach(workload.dead_memory);
+  index_.place_documents(store.key_layout());
   rebuild_all();
 }
 
@@ -58,10 +59,14 @@ void LiveIndex::update(std::string_view key, const store::Entry* entry, Work& wo
   if (has_changed) note_change();
 }
 
+void LiveIndex::place_documents(const KeyLayout& layout) {
+  index_.place_documents(layout);
+  note_change();
+}
+
 void LiveIndex::rebuild(size_t partition) {
-  std::erase_if(trimmed_, [&](const std::string& key) {
-    return keys_.partition_of(key_slot::slot_of(key)) == partition;
-  });
+  std::erase_if(trimmed_,
+                [&](const std::string& key) { return keys_.partition_of_key(key) == partition; });
   build_.add(partition, index_, keys_);
   workload_.building.set(serial_, *this, !build_.is_done());
 }

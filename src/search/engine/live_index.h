@@ -54,6 +54,7 @@ class LiveIndex {
 
   // `entry` is null if the key is gone.
   void update(std::string_view key, const store::Entry* entry, Work& work);
+  void place_documents(const KeyLayout& layout);
   void rebuild(size_t partition);
   void rebuild_all();
   void sweep(Work& work);

@@ -96,6 +96,11 @@ void Marks::start_rebuilds() {
   const bool has_split = std::exchange(partitions_, keys_.partitions()) != keys_.partitions();
   if (!has_split && !has_replacements()) return;
   for (const auto& [name, index] : indexes_.live()) {
+    if (has_split && store_.key_layout().has_groups() &&
+        !QUORIS_PLANTED("search: documents keep their slots at a grouped split")) {
+      const IndexSet::Use use(indexes_);
+      index->place_documents(store_.key_layout());
+    }
     if (!has_split) {
       for (const size_t partition : replaced_) {
         if (partition < partitions_) index->rebuild(partition);

@@ -156,7 +156,6 @@ void DocumentTable::insert(DocId doc, const NewDocument& added) {
       added.length > 0 ? static_cast<float>(std::min(added.length, kDocumentLengthMax)) : 0;
   document.key_size_ = static_cast<uint32_t>(added.key.size());
   document.terms_size_ = static_cast<uint32_t>(added.term_ids.size());
-  document.slot_ = key_slot::slot_of(added.key);
   document.has_times_ = times_size != 0;
   document.has_digest_ = added.digest.has_value();
   document.is_rejected_ = added.rejected.has_value();
@@ -172,10 +171,28 @@ void DocumentTable::insert(DocId doc, const NewDocument& added) {
   by_key_.insert(key_position(hash, added.key), {.hash = hash, .document = &document});
   due_keys_.add(added.due.key_ms, document);
   due_fields_.add(added.due.field_ms, document);
+  totals_ += DocumentTotals::of(document);
+  add_to_slot(document);
+}
+
+void DocumentTable::add_to_slot(Document& document) {
+  const std::string_view key = document.key();
+  document.slot_ = layout_ != nullptr ? layout_->slot_of(key) : key_slot::slot_of(key);
   const DocumentTotals part = DocumentTotals::of(document);
-  totals_ += part;
   slot_totals_[raw(document.slot())] += part;
   run_totals_[raw(document.slot()) / kSlotsPerTotalsRun] += part;
+}
+
+void DocumentTable::place(const KeyLayout& layout, Breath& breath) {
+  layout_ = &layout;
+  slot_totals_ = {};
+  run_totals_ = {};
+  for (Owners* const owners : {&by_id_, &rejected_}) {
+    for (DocId doc = owners->next(1); doc != kEndOfDocs; doc = owners->next(doc + 1)) {
+      add_to_slot(*(*owners)[doc]);
+      breath.work();
+    }
+  }
 }
 
 void DocumentTable::remove(const Document& document) {

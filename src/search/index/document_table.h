@@ -11,7 +11,9 @@
 #include <optional>
 #include <string_view>
 
+#include "base/breath.h"
 #include "base/ids.h"
+#include "base/key_layout.h"
 #include "search/doc_id.h"
 #include "search/index/id_map.h"
 #include "search/index/sorted_list.h"
@@ -184,6 +186,8 @@ class DocumentTable {
   // Gives the document the version and the times of `renewed`. REQUIRES: key and digest are equal.
   void renew(DocId doc, NewDocument renewed);
   void remove(const Document& document);
+  // See Index::place_documents().
+  void place(const KeyLayout& layout, Breath& breath);
 
   [[nodiscard]] size_t memory() const;
   bool release(Work& work);
@@ -200,7 +204,9 @@ class DocumentTable {
   [[nodiscard]] ListPosition key_position(uint64_t hash, std::string_view key) const;
   void insert(DocId doc, const NewDocument& added);
   void free_document(const Document& document);
+  void add_to_slot(Document& document);
 
+  const KeyLayout* layout_ = nullptr;
   Owners by_id_;
   Owners rejected_;
   SortedList<KeyItem> by_key_;

@@ -62,6 +62,10 @@ class Index {
   bool put(const store::Entry& entry, Work& work, int64_t over_ms = kBeforeAllExpiry);
   bool remove(std::string_view key, Work& work);
 
+  // Gives all documents, also later ones, their slots in `layout`, which must outlive the index.
+  // Until then the slots ignore key groups. Takes time linear in the documents.
+  void place_documents(const KeyLayout& layout) { documents_.place(layout, breath_); }
+
   // After a refusal the index is incomplete for good. It ignores changes, and must not be queried.
   [[nodiscard]] const std::optional<IndexRefusal>& refusal() const { return refusal_; }
 

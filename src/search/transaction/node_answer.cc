@@ -50,8 +50,8 @@ Status run_node_query(AtomicQuery& query, store::Store& store,
     return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
   }
   const IndexedKeys keys(store);
-  return query.run_on_added(
-      [&keys](std::string_view key, Slot slot) { return keys.find(key, slot); }, items);
+  return query.run_on_added([&keys](std::string_view key, Slot /*slot*/) { return keys.find(key); },
+                            items);
 }
 
 Result<Request> request_of_node_query(const NodeQuery& query) {

@@ -30,6 +30,7 @@ bool ends_absence(const store::Mutation& mutation) {
     case store::MutationKind::flush:
     case store::MutationKind::swap:
     case store::MutationKind::split:
+    case store::MutationKind::grouped_split:
       return false;
     default:
       return true;

@@ -186,7 +186,7 @@ void Dispatcher::plan(Planned& planned) {
   planned.key.hash = keyspace.hashed(arguments[key]).hash;
   if (is_alone) return keyspace.prefetch_bucket(planned.key.hash);
   if (runtime_.partitions() == 1) return;
-  planned.key.slot = topology::slot_of(arguments[key]);
+  planned.key.slot = runtime_.key_layout().slot_of(arguments[key]);
   planned.key.db = runtime_.database_of(planned.key.slot);
 }
 

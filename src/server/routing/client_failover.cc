@@ -133,8 +133,9 @@ void ClientFailover::redirect(const Session& session, const command::Command& co
   });
   if (target == map.members.end()) return;
   const auto keys = command::find_keys(command, arguments);
+  // The client updates its table for the slot that it has computed, whatever the key groups are.
   const Slot slot =
-      keys && !keys->empty() ? topology::slot_of(arguments[keys->front().position]) : Slot{0};
+      keys && !keys->empty() ? key_slot::slot_of(arguments[keys->front().position]) : Slot{0};
   const uint16_t port = directory.master_port(*target);
   reply.error(command::errors::moved(raw(slot), redirect_address(*target, port)));
 }

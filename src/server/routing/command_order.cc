@@ -102,8 +102,9 @@ WriteRank lowest_rank_of(const Session& session, const Transaction& transaction)
   return lowest;
 }
 
-member::Order order_of(const Session& session, const command::Command& command,
-                       std::span<const std::string_view> arguments, PlannedKey key) {
+member::Order order_of(const KeyLayout& layout, const Session& session,
+                       const command::Command& command, std::span<const std::string_view> arguments,
+                       PlannedKey key) {
   member::Order order{.rank = rank_of(session, command), .is_strict = session.strict_order};
   // The rest matters only for a request that may be held.
   if (session.open_slots() == 0) return order;
@@ -112,7 +113,7 @@ member::Order order_of(const Session& session, const command::Command& command,
   // A script may use any key of its partition.
   if (first_key == 0 || command.spec->group == command::CommandGroup::scripting) return order;
   const bool knows_slot = key.argument == first_key && key.slot != PlannedKey::kUnknownSlot;
-  order.slot = knows_slot ? key.slot : topology::slot_of(arguments[first_key]);
+  order.slot = knows_slot ? key.slot : layout.slot_of(arguments[first_key]);
   const bool is_only_key = has_one_key(command) || arguments.size() == first_key + 1;
   if (is_only_key && key.argument == first_key) order.key = key.hash + raw(session.db);
   return order;

@@ -5,6 +5,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/key_layout.h"
 #include "base/text.h"
 #include "cluster/member/contract/order.h"
 #include "command/table.h"
@@ -55,7 +56,8 @@ struct Transaction;
                                                std::span<const std::string_view> arguments);
 
 // Describes a command that is one request to one partition.
-[[nodiscard]] member::Order order_of(const Session& session, const command::Command& command,
+[[nodiscard]] member::Order order_of(const KeyLayout& layout, const Session& session,
+                                     const command::Command& command,
                                      std::span<const std::string_view> arguments, PlannedKey key);
 
 }  // namespace quoris::server

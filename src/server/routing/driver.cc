@@ -379,6 +379,7 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
   return {.client = session,
           .levels = run.levels,
           .map = cluster.map(),
+          .key_layout = runtime_.key_layout(),
           .rng = runtime_.env().rng,
           .only_primary = is_per_node ? std::optional(cluster.number()) : std::nullopt,
           .directory = is_per_node ? std::optional(directory_for(cluster, session)) : std::nullopt,

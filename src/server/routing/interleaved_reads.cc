@@ -31,8 +31,9 @@ Interleaved interleaved_kind(const Runtime& runtime, const Session& session,
   }
   if (arguments.size() == 2) return Interleaved::joins;
   if (command->may_change_data()) return Interleaved::other;
-  const auto is_elsewhere = [slot = topology::slot_of(arguments[1])](std::string_view key) {
-    return topology::slot_of(key) != slot;
+  const KeyLayout& layout = runtime.key_layout();
+  const auto is_elsewhere = [&layout, slot = layout.slot_of(arguments[1])](std::string_view key) {
+    return layout.slot_of(key) != slot;
   };
   return std::ranges::any_of(arguments.subspan(2), is_elsewhere) ? Interleaved::split_read
                                                                  : Interleaved::joins;

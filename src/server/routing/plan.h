@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/key_layout.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/member/contract/transactions.h"
 #include "cluster/topology/client_directory.h"
@@ -150,6 +151,7 @@ struct PlanContext {
   const Caller& client;
   Consistency levels;  // the connection's consistency levels when the command arrived
   const topology::ClusterMap& map;
+  const KeyLayout& key_layout;
   Rng& rng;
   // Set to this node if the client queries each node separately (client mode `slots`).
   std::optional<NodeNumber> only_primary = {};

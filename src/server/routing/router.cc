@@ -55,23 +55,25 @@ bool is_keyless_write(const command::Command& command) {
          command.may_change_data();
 }
 
-bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments arguments) {
+bool are_in_one_slot(const KeyLayout& layout, std::span<const command::FoundKey> keys,
+                     Router::Arguments arguments) {
   if (keys.empty()) return true;
-  const Slot slot = topology::slot_of(arguments[keys.front().position]);
+  const Slot slot = layout.slot_of(arguments[keys.front().position]);
   return std::ranges::all_of(keys, [&](const command::FoundKey& key) {
-    return topology::slot_of(arguments[key.position]) == slot;
+    return layout.slot_of(arguments[key.position]) == slot;
   });
 }
 
 // Returns the spread and the first slot of a command that may have several keys or none.
-KeyPlacement locate_keys(const command::Command& command, Router::Arguments arguments) {
+KeyPlacement locate_keys(const KeyLayout& layout, const command::Command& command,
+                         Router::Arguments arguments) {
   if (command.spec->split == command::Split::by_key) {
     const Router::Arguments words = split_words(command, arguments);
     const auto step = static_cast<size_t>(command.key_step);
     if (words.size() % step != 0) return {.spread = KeySpread::malformed};
-    const Slot slot = topology::slot_of(words.front());
+    const Slot slot = layout.slot_of(words.front());
     for (size_t i = step; i < words.size(); i += step) {
-      if (topology::slot_of(words[i]) != slot)
+      if (layout.slot_of(words[i]) != slot)
         return {.spread = KeySpread::several_slots, .slot = slot};
     }
     return {.spread = words.size() == step ? KeySpread::one_key : KeySpread::one_slot,
@@ -80,8 +82,9 @@ KeyPlacement locate_keys(const command::Command& command, Router::Arguments argu
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return {.spread = KeySpread::malformed};
   if (keys->empty()) return {.spread = KeySpread::no_keys};
-  const Slot slot = topology::slot_of(arguments[keys->front().position]);
-  if (!are_in_one_slot(*keys, arguments)) return {.spread = KeySpread::several_slots, .slot = slot};
+  const Slot slot = layout.slot_of(arguments[keys->front().position]);
+  if (!are_in_one_slot(layout, *keys, arguments))
+    return {.spread = KeySpread::several_slots, .slot = slot};
   const bool stays = patterns_stay_in(slot, command, arguments);
   return {.spread = stays ? KeySpread::one_slot : KeySpread::patterns, .slot = slot};
 }
@@ -210,7 +213,7 @@ Routed Router::route_message(Session& session, const command::Command& command,
     return true;
   }
   return is_limited_before_split(runtime_, session) &&
-         refuse_cross_slot(session, command, call.arguments, reply);
+         refuse_cross_slot(runtime_.key_layout(), session, command, call.arguments, reply);
 }
 
 [[gnu::always_inline]] inline Router::Choice Router::choose(const Call& call,
@@ -447,9 +450,10 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
                                          const command::Command& command, Arguments arguments,
                                          PlannedKey key) const {
   const bool is_script = command.spec->group == command::CommandGroup::scripting;
-  member::OrderedWork work{.kind = is_script ? Work::script : Work::request,
-                           .partition = partition,
-                           .order = order_of(session, command, arguments, key)};
+  member::OrderedWork work{
+      .kind = is_script ? Work::script : Work::request,
+      .partition = partition,
+      .order = order_of(runtime_.key_layout(), session, command, arguments, key)};
   if (is_script && partitions() > 1) {
     work.order.is_fence =
         replication_.requests().has_returned(redirectable_script(session, command, arguments));
@@ -563,7 +567,7 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   } else if (partitions() == 1) {
     placement.spread = KeySpread::unsharded;
   } else {
-    placement = locate_keys(command, arguments);
+    placement = locate_keys(runtime_.key_layout(), command, arguments);
     placement.partition = topology::partition_of(placement.slot, partitions());
   }
   const member::Requests& requests = replication_.requests();
@@ -576,7 +580,8 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
     placement.is_moved = !is_replica_read(session, command, placement.partition) &&
                          remote_primary(session, placement.partition);
     if (has_one_key(command))
-      placement.slot = topology::slot_of(arguments[static_cast<size_t>(command.first_key)]);
+      placement.slot =
+          runtime_.key_layout().slot_of(arguments[static_cast<size_t>(command.first_key)]);
   }
   const command::Split split = policy.has_transactions ? command.spec->split : command::Split::none;
   if (split == command::Split::scan) {
@@ -621,7 +626,7 @@ bool Router::lies_apart(const Session& session, const command::Command& command,
   if (partitions() == 1 && !is_limited_before_split(runtime_, session)) return false;
   if (has_transactions(session)) return false;
   const auto keys = command::find_keys(command, arguments);
-  return keys && !are_in_one_slot(*keys, arguments);
+  return keys && !are_in_one_slot(runtime_.key_layout(), *keys, arguments);
 }
 
 bool Router::lacks_memory_for(const Session& session, const command::Command& command,
@@ -679,7 +684,8 @@ void Router::forward(Session& session, const member::OrderedWork& work,
 void Router::debug_object(Session& session, std::string_view key) {
   RemoteRequestWriter content(RemoteRequestKind::debug_object, session);
   content.word(key);
-  const PartitionIndex partition = topology::partition_of(topology::slot_of(key), partitions());
+  const PartitionIndex partition =
+      topology::partition_of(runtime_.key_layout().slot_of(key), partitions());
   driver_.forward(session, Request::of(session.consistency, partition, true, content.take()));
 }
 

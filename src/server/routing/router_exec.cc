@@ -52,9 +52,10 @@ KeyPlacement Router::place_queue(Session& session, const command::Command& comma
     placement.spread = KeySpread::indexed;
     return placement;
   }
-  const std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
+  const std::optional<PartitionIndex> partition =
+      transaction_partition(runtime_.key_layout(), session, partitions());
   if (!partition || (is_limited_before_split(runtime_, session) &&
-                     !transaction_partition(session, topology::kSlots))) {
+                     !transaction_partition(runtime_.key_layout(), session, topology::kSlots))) {
     return placement;
   }
   placement.spread = KeySpread::one_slot;

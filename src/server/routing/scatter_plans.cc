@@ -46,7 +46,7 @@ std::vector<Batch> batches_of(const PlanContext& context, Words keys) {
   for (uint32_t i = 0; i < count; ++i) {
     const PartitionIndex partition =
         keys.empty() ? static_cast<PartitionIndex>(i)
-                     : topology::partition_of(topology::slot_of(keys[i]), partition_count);
+                     : topology::partition_of(context.key_layout.slot_of(keys[i]), partition_count);
     const NodeNumber primary = context.map.partitions[raw(partition)].primary.node;
     auto batch = std::ranges::find(batches, primary, &Batch::primary);
     if (batch == batches.end()) {
@@ -227,7 +227,7 @@ class SplitPlan final : public Plan {
     // Arguments behind the last key, such as the path of JSON.MGET, go to every partition.
     const Words keys = split_words(command_, arguments_);
     const Words shared = arguments_.subspan(1 + keys.size());
-    KeyGroups split = KeyGroups::of(keys, stride, context.partition_count());
+    KeyGroups split = KeyGroups::of(context.key_layout, keys, stride, context.partition_count());
     step::Send send;
     send.requests.reserve(split.groups.size());
     std::vector<std::string_view> words;
@@ -441,10 +441,11 @@ Words split_words(const command::Command& command, Words arguments) {
   return arguments.subspan(1, arguments.size() - 1 - shared);
 }
 
-KeyGroups KeyGroups::of(Words words, size_t stride, uint32_t partition_count) {
+KeyGroups KeyGroups::of(const KeyLayout& layout, Words words, size_t stride,
+                        uint32_t partition_count) {
   std::vector<std::pair<PartitionIndex, uint32_t>> sorted(words.size() / stride);
   for (uint32_t i = 0; i < sorted.size(); ++i) {
-    sorted[i] = {topology::partition_of(topology::slot_of(words[i * stride]), partition_count), i};
+    sorted[i] = {topology::partition_of(layout.slot_of(words[i * stride]), partition_count), i};
   }
   std::ranges::sort(sorted);
   KeyGroups split;

@@ -29,7 +29,8 @@ struct KeyGroups {
   std::vector<uint32_t> keys;  // the index of each key among all keys, group after group
 
   // Groups the keys by partition. Every `stride`-th word is a key, starting with the first word.
-  [[nodiscard]] static KeyGroups of(std::span<const std::string_view> words, size_t stride,
+  [[nodiscard]] static KeyGroups of(const KeyLayout& layout,
+                                    std::span<const std::string_view> words, size_t stride,
                                     uint32_t partition_count);
 };
 

@@ -8,13 +8,13 @@
 
 namespace quoris::server {
 
-std::optional<Slot> only_slot_of(const command::Command& command,
+std::optional<Slot> only_slot_of(const KeyLayout& layout, const command::Command& command,
                                  std::span<const std::string_view> arguments) {
   const auto keys = command::find_keys(command, arguments);
   if (!keys || keys->empty()) return Slot{0};
-  const Slot slot = topology::slot_of(arguments[keys->front().position]);
+  const Slot slot = layout.slot_of(arguments[keys->front().position]);
   for (const command::FoundKey& key : *keys) {
-    if (topology::slot_of(arguments[key.position]) != slot) return std::nullopt;
+    if (layout.slot_of(arguments[key.position]) != slot) return std::nullopt;
   }
   return slot;
 }
@@ -24,11 +24,12 @@ bool is_limited_before_split(const Runtime& runtime, const Session& session) {
          !session.policy.is_preadmitted && runtime.partitions() < raw(runtime.layout().capacity());
 }
 
-bool refuse_cross_slot(const Session& session, const command::Command& command,
-                       std::span<const std::string_view> arguments, resp::ReplyWriter& reply) {
+bool refuse_cross_slot(const KeyLayout& layout, const Session& session,
+                       const command::Command& command, std::span<const std::string_view> arguments,
+                       resp::ReplyWriter& reply) {
   // After ASKING, a command such as MGET is divided by key.
   if (session.is_asking && command.spec->split == command::Split::by_key) return false;
-  const std::optional<Slot> slot = only_slot_of(command, arguments);
+  const std::optional<Slot> slot = only_slot_of(layout, command, arguments);
   if (slot && patterns_stay_in(*slot, command, arguments)) return false;
   reply.error(slot ? command::errors::kPatternElsewhere : command::errors::kCrossSlot);
   return true;

@@ -12,7 +12,8 @@ bool pattern_stays_in(Slot slot, std::string_view pattern) {
   const size_t open = pattern.find('{');
   if (open == std::string_view::npos) return false;
   const size_t close = pattern.find('}', open);
-  return close < star && close > open + 1 && topology::slot_of(pattern) == slot;
+  // A hash tag wins over key groups.
+  return close < star && close > open + 1 && key_slot::slot_of(pattern) == slot;
 }
 
 }  // namespace

@@ -1,11 +1,13 @@
 #include "server/routing/split_progress.h"
 
+#include <cstdlib>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/key_groups.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/search/search_calls.h"
@@ -55,6 +57,11 @@ void SplitProgress::end_turn() {
 void SplitProgress::follow_map() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   map_version_ = map.version;
+  check_key_groups(map);
+  if (topology::key_groups_of(map) != planned_.text()) {
+    planned_ = topology::planned_key_layout(map);
+    is_prepared_ = false;
+  }
   const LogIndex since = std::exchange(state_, topology::split_state(map)).since;
   if (since == state_.since) return;
   phase_began_us_ = now_us();
@@ -62,6 +69,17 @@ void SplitProgress::follow_map() {
   is_prepared_ = false;
   storage_.resident_memory().reserve_for_split(0);
   if (topology::is_unsplit(map)) storage_.store().cancel_split();
+}
+
+// Only files of different times can disagree, as in a directory that was pieced together by hand.
+void SplitProgress::check_key_groups(const topology::ClusterMap& map) {
+  const std::string& stored = runtime_.key_layout().text();
+  if (runtime_.partitions() == 1 || stored == topology::key_groups_of(map)) return;
+  runtime_.log().write(LogLevel::warning,
+                       "cluster: this node's data is placed by key-groups \"{}\", but the cluster "
+                       "has \"{}\". Start the node with an empty data directory",
+                       stored, topology::key_groups_of(map));
+  runtime_.stop_now(EXIT_FAILURE);
 }
 
 SplitGate SplitProgress::wanted_gate() {
@@ -116,7 +134,7 @@ void SplitProgress::prepare(const TimeShare& share) {
     return schedule_preparation(kSplitRoomPauseUs);
   }
   do {
-    is_prepared_ = store.prepare_split(kPreparedKeysPerStep);
+    is_prepared_ = store.prepare_split(planned_, kPreparedKeysPerStep);
   } while (!is_prepared_ && share.is_left());
   // A flush undoes the preparation of its database.
   schedule_preparation(is_prepared_ ? member::timing().tick_us : kPreparationPauseUs);

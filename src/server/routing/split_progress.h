@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/key_layout.h"
 #include "base/time_share.h"
 #include "cluster/topology/split.h"
 #include "server/runtime/split_gate.h"
@@ -40,6 +41,7 @@ class SplitProgress {
 
  private:
   void follow_map();
+  void check_key_groups(const topology::ClusterMap& map);
   void after_fork(uint64_t took_us);
   [[nodiscard]] SplitGate wanted_gate();
   [[nodiscard]] bool has_completed_phase() const;
@@ -54,6 +56,7 @@ class SplitProgress {
   SharedData& shared_;
   LogIndex map_version_{0};
   topology::SplitState state_;  // as of that version
+  KeyLayout planned_;           // likewise
   uint64_t phase_began_us_ = 0;
   std::optional<uint64_t> mismatch_began_us_;  // set while the store and the map disagree
   std::optional<uint64_t> fork_began_us_;      // set from before_fork() to begin_turn()

@@ -58,7 +58,8 @@ class WatchPlan final : public Plan {
       : storage_(storage), session_(session), arguments_(keys) {}
 
   Step start(const PlanContext& context) override {
-    const KeyGroups split = KeyGroups::of(arguments_, 1, context.partition_count());
+    const KeyGroups split =
+        KeyGroups::of(context.key_layout, arguments_, 1, context.partition_count());
     step::Send send;
     auto key = split.keys.begin();
     for (const KeyGroups::Group& group : split.groups) {
@@ -327,12 +328,13 @@ Level exec_write_level(const Consistency& levels, const Transaction& transaction
   return reads ? stricter(levels.read, write_level(levels)) : write_level(levels);
 }
 
-std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t partition_count) {
+std::optional<PartitionIndex> transaction_partition(const KeyLayout& layout, Session& session,
+                                                    uint32_t partition_count) {
   if (partition_count == 1) return PartitionIndex{0};
   std::optional<Slot> slot;
   bool is_one = true;
   const auto note = [&](std::string_view key) {
-    const Slot of_key = topology::slot_of(key);
+    const Slot of_key = layout.slot_of(key);
     is_one = is_one && (!slot || *slot == of_key);
     slot = of_key;
   };

@@ -11,6 +11,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/key_layout.h"
 #include "server/routing/plan.h"
 
 namespace quoris::server {
@@ -33,7 +34,8 @@ struct Transaction;
 [[nodiscard]] Level exec_write_level(const Consistency& levels, const Transaction& transaction);
 
 // Returns the partition of the session's queued and watched keys, or nothing if they span slots.
-[[nodiscard]] std::optional<PartitionIndex> transaction_partition(Session& session,
+[[nodiscard]] std::optional<PartitionIndex> transaction_partition(const KeyLayout& layout,
+                                                                  Session& session,
                                                                   uint32_t partition_count);
 
 // Returns the highest database that the session's transaction selects, watches or begins in.

@@ -14,6 +14,7 @@
 #include "base/conditions/raised.h"
 #include "base/env.h"
 #include "base/host.h"
+#include "base/key_layout.h"
 #include "base/log.h"
 #include "cluster/topology/slot.h"
 #include "command/cluster_databases.h"
@@ -180,6 +181,13 @@ class Runtime {
   // Returns true if the cluster began with one partition that can split. REQUIRES: cluster().
   [[nodiscard]] bool is_growable() const;
 
+  // Maps keys to slots as this node's store does. Key groups take effect when the node forks, along
+  // with partitions(); topology::planned_key_layout() has them earlier.
+  [[nodiscard]] const KeyLayout& key_layout() const { return *key_layout_; }
+
+  // For Storage only.
+  void use_key_layout(const KeyLayout& layout) { key_layout_ = &layout; }
+
   // The numbered databases that this node offers now. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases cluster_databases() const;
 
@@ -196,7 +204,7 @@ class Runtime {
 
   // The keyspace of a key in database 0, whose index is that of its partition. REQUIRES: cluster().
   [[nodiscard]] DbIndex database_of(std::string_view key) const {
-    return database_of(topology::slot_of(key));
+    return database_of(key_layout().slot_of(key));
   }
 
   [[nodiscard]] DbIndex database_of(Slot slot) const {
@@ -282,6 +290,7 @@ class Runtime {
   Settings& settings_;
   member::Member* cluster_;
   member::Replication* replication_ = nullptr;
+  const KeyLayout* key_layout_ = nullptr;
   WriteGate gate_;
   DataPhase data_phase_;
   StopPhase stop_phase_ = StopPhase::running;

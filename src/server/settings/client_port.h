@@ -1,6 +1,8 @@
 // The port at which clients reach a node, for those who tell others of it.
 #pragma once
 
+#include <string_view>
+
 #include "server/settings/settings.h"
 
 namespace quoris::server {
@@ -15,5 +17,15 @@ namespace quoris::server {
   return values.cluster_client_mode == ClusterClientMode::any ||
          (values.cluster_client_mode == ClusterClientMode::single && values.sentinel_port != 0);
 }
+
+// Returns true if clients of some port hash keys themselves.
+[[nodiscard]] inline bool serves_slots(const SettingValues& values) {
+  return values.cluster_client_mode == ClusterClientMode::slots || values.slots_port != 0 ||
+         values.tls_slots_port != 0;
+}
+
+inline constexpr std::string_view kGroupsExcludeSlots =
+    "key-groups excludes slots ports and cluster-client-mode slots, whose clients hash keys "
+    "themselves";
 
 }  // namespace quoris::server

@@ -5,6 +5,8 @@
 #include <optional>
 
 #include "base/host_port.h"
+#include "base/join_strings.h"
+#include "base/key_layout.h"
 #include "base/text.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/slot.h"
@@ -63,6 +65,22 @@ Outcome parse_partitions(SettingValues& values, const Custom::Input& input) {
 
 std::string format_partitions(const SettingValues& values) {
   return fmt::format("{}", values.partitions);
+}
+
+// --- key-groups ----------------------------------------------------------------------------------
+
+Outcome parse_key_groups(SettingValues& values, const Custom::Input& input) {
+  const Result<KeyLayout> layout =
+      KeyLayout::parse((input.add ? values.key_groups + ' ' : "") + join_strings(input.words, " "));
+  if (!layout) return layout.error().message;
+  values.key_groups = layout->text();
+  return Done{};
+}
+
+std::string format_key_groups(const SettingValues& values) { return values.key_groups; }
+
+std::vector<std::string> key_groups_lines(const SettingValues& values) {
+  return {quote_for_display(values.key_groups)};
 }
 
 }  // namespace quoris::server::special

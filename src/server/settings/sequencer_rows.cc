@@ -1,5 +1,6 @@
 // Settings of commands that span nodes, and of requests that time out.
 #include "server/settings/setting_row.h"
+#include "server/settings/special_settings.h"
 
 namespace quoris::server {
 namespace {
@@ -20,6 +21,17 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
          "`no`: none. `never`: none, and MGET, EXISTS and TOUCH no longer show a single moment, "
          "which suits caches. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+    {.name = "key-groups",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map | multi_word | adds_up,
+     .kind = Custom{.parse = &special::parse_key_groups,
+                    .format = &special::format_key_groups,
+                    .lines = &special::key_groups_lines,
+                    .allowed = "up to 32 prefixes, such as `bull:*: queue,retry`"},
+     .help = "Prefixes of keys that share a slot as if they had a hash tag, so that their scripts "
+             "and transactions scale in a sharded cluster. The "
+             "[groups](sharding.md#key-groups) are fixed at the split, or when a sharded cluster "
+             "is created. They exclude slots ports and the client mode `slots`."},
     {.name = "strict-order",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

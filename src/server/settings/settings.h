@@ -259,6 +259,7 @@ struct SettingValues {
   int64_t forget_after_s = 3'600;
   OnDataLoss on_data_loss = OnDataLoss::automatic;
   bool auto_split = true;
+  std::string key_groups;  // as KeyLayout::text(); Runtime::key_layout() has those in force
   std::string primary_rack;
   int64_t weight = 0;
   int64_t replication_factor = 0;

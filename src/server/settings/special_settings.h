@@ -76,6 +76,10 @@ std::vector<std::string> replicaof_lines(const SettingValues& values);
 Outcome parse_partitions(SettingValues& values, const Custom::Input& input);
 std::string format_partitions(const SettingValues& values);
 
+Outcome parse_key_groups(SettingValues& values, const Custom::Input& input);
+std::string format_key_groups(const SettingValues& values);
+std::vector<std::string> key_groups_lines(const SettingValues& values);
+
 // A setting of redis.conf of which only "no" is possible here.
 Outcome parse_daemonize(SettingValues& values, const Custom::Input& input);
 std::string format_no(const SettingValues& values);

@@ -5,6 +5,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/key_groups.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
@@ -35,7 +36,9 @@ store::Store member_store(const Runtime& runtime) {
                      databases - layout.fixed());
   // Only the log can tell whether this node has forked.
   const auto count = runtime.is_growable() ? uint16_t{1} : raw(layout.capacity());
-  if (count > 0) store.set_partitions(PartitionCount{count}, layout.capacity());
+  if (count == 0) return store;
+  store.set_partitions(PartitionCount{count}, layout.capacity(),
+                       count > 1 ? topology::key_layout_in(map) : KeyLayout());
   return store;
 }
 
@@ -60,6 +63,7 @@ bool allows_swap_record(Runtime& runtime, DbIndex db, size_t bytes) {
 }
 
 void connect_store(store::Store& store, Runtime& runtime) {
+  runtime.use_key_layout(store.key_layout());
   store.breath() = Breath(&runtime.edge());
   store.set_swap_gate(
       [&runtime](DbIndex db, size_t bytes) { return allows_swap_record(runtime, db, bytes); });

@@ -70,7 +70,7 @@ bool AvailabilityChecker::has_majority(const Operation& operation) {
   const raft::Configuration* configuration = newest_configuration(world());
   if (configuration == nullptr || !has_quorum(configuration->voters)) return false;
   return std::ranges::all_of(operation.actions, [&](const Action& action) {
-    const PartitionIndex partition = map->partition_of(slot_of_target(action.target));
+    const PartitionIndex partition = map->partition_of(slot_of_target(world(), action.target));
     const topology::Partition& entry = map->partitions[raw(partition)];
     return has_quorum(entry.replicas) && has_quorum(entry.future);
   });

@@ -32,7 +32,7 @@ std::optional<PartitionIndex> partition_taken_in_doubt(std::string_view line) {
 
 bool Losses::excuses(std::string_view key, std::optional<uint64_t> acknowledged_us) {
   const topology::ClusterMap* const map = newest_map(world());
-  return map != nullptr && excuses(map->partition_of(topology::slot_of(key)), acknowledged_us);
+  return map != nullptr && excuses(map->partition_of(final_slot_of(world(), key)), acknowledged_us);
 }
 
 bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us,

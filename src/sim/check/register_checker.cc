@@ -87,7 +87,7 @@ void RegisterChecker::check_history(const Name& name, History& history) {
 void RegisterChecker::check_shared(const Name& name, History& history) {
   const topology::ClusterMap* map = newest_map(world());
   Part part{.entries = std::move(history.entries), .initial = {}};
-  const Slot slot = slot_of_target(name.second);
+  const Slot slot = slot_of_target(world(), name.second);
   if (map != nullptr) {
     const std::span<const Losses::Loss> losses = losses_.of(map->partition_of(slot));
     if (!losses.empty() && needs_excuse(part.entries, part.initial, expiry_slack_us())) {

@@ -105,7 +105,7 @@ void ReplicationChecker::on_restored(Machine& /*machine*/, NodeNumber node) {
 void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) written.emplace(world().options().partitions);
-  if (!batch.empty() && batch.front().kind == store::MutationKind::split) {
+  if (!batch.empty() && store::is_split(batch.front().kind)) {
     follow_count(world().options().partitions);
   }
   written->on_batch(batch);

@@ -54,7 +54,7 @@ void SplitChecker::check_map(const topology::ClusterMap& map) {
 // The machine sees a batch before its replicator does.
 void SplitChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   if (batch.empty() || machine.is_second_founder()) return;
-  if (batch.front().kind == store::MutationKind::split) return note_fork(machine);
+  if (store::is_split(batch.front().kind)) return note_fork(machine);
   const data::Partition& whole = partition_on(machine, PartitionIndex{0});
   if (!whole.is_led_here() || !sealed_.contains(whole.entry().epoch)) return;
   const store::PartitionLayout layout = layout_of(machine);
@@ -85,7 +85,8 @@ void SplitChecker::check_keys(Machine& machine) {
       if (keyspace == nullptr) continue;
       keyspace->for_each([&](store::Entry& entry) {
         if (entry.key() == store::kLinkMarkerKey) return true;  // every partition has one
-        if (raw(topology::partition_of(topology::slot_of(entry.key()), count)) == i) return true;
+        if (raw(topology::partition_of(final_slot_of(world(), entry.key()), count)) == i)
+          return true;
         complain(fmt::format("{} us: {} has the foreign key {} in partition {}", world().now_us(),
                              machine.name(), entry.key(), i));
         return false;

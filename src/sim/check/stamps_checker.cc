@@ -18,10 +18,6 @@ std::string shown_write(uint64_t stamp, bool is_removal, std::string_view value)
   return fmt::format("'{}', stamped {}", value, stamp);
 }
 
-PartitionIndex partition_of_key(const topology::ClusterMap& map, std::string_view key) {
-  return map.partition_of(topology::slot_of(key));
-}
-
 }  // namespace
 
 StampsChecker::StampsChecker(World& world, Losses& losses, server::AppendFsync policy)
@@ -202,7 +198,7 @@ void StampsChecker::judge(const Name& name, const Writes& writes, uint64_t& unse
   const auto& [key, database] = name;
   const topology::ClusterMap* const map = newest_map(world());
   if (map == nullptr) return;
-  const PartitionIndex partition = partition_of_key(*map, key);
+  const PartitionIndex partition = map->partition_of(final_slot_of(world(), key));
   Machine* const primary = machine_of(world(), map->partitions[raw(partition)].primary.node);
   if (primary == nullptr || replicator_of(*primary) == nullptr) return;
   const DbIndex db = layout_of(*primary).keyspace(partition, database);

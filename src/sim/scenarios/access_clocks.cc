@@ -75,7 +75,7 @@ class AccessClocksScenario final : public ClientScenario {
   }
 
   [[nodiscard]] PartitionIndex partition() {
-    return newest_map(world())->partition_of(topology::slot_of(kKey));
+    return newest_map(world())->partition_of(final_slot_of(world(), kKey));
   }
 
   // The entry of the key's partition, if all replicas are in sync.

@@ -99,7 +99,7 @@ void ClientScenario::complain_unless_lost(std::string_view key, const ActivePeri
                                           const std::string& violation) {
   if (violation.empty()) return;
   if (const topology::ClusterMap* const map = newest_map(world())) {
-    const PartitionIndex partition = map->partition_of(topology::slot_of(key));
+    const PartitionIndex partition = map->partition_of(final_slot_of(world(), key));
     if (context().losses.excuses_period(partition, period.from_us, period.to_us)) return;
   }
   complain(fmt::format("{}: {}", key, violation));
@@ -108,7 +108,7 @@ void ClientScenario::complain_unless_lost(std::string_view key, const ActivePeri
 void ClientScenario::complain_unless_partial(std::string_view key, const ActivePeriod& period,
                                              const std::string& violation) {
   if (const topology::ClusterMap* const map = newest_map(world())) {
-    const PartitionIndex partition = map->partition_of(topology::slot_of(key));
+    const PartitionIndex partition = map->partition_of(final_slot_of(world(), key));
     if (context().losses.excuses_tear(partition, period.from_us)) return;
   }
   complain(violation);
@@ -127,7 +127,7 @@ bool ClientScenario::check_history(std::string_view key, const RecordedHistory& 
 std::optional<size_t> ClientScenario::primary_of(std::string_view key) {
   const topology::ClusterMap* const map = newest_map(world());
   if (map == nullptr || map->partitions.empty()) return std::nullopt;
-  const PartitionIndex partition = map->partition_of(topology::slot_of(key));
+  const PartitionIndex partition = map->partition_of(final_slot_of(world(), key));
   const Machine* const machine = machine_of(world(), map->partitions[raw(partition)].primary.node);
   return machine == nullptr ? std::nullopt : std::optional(machine->index());
 }

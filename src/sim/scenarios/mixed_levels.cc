@@ -84,7 +84,7 @@ class MixedLevelsScenario final : public ClientScenario {
   [[nodiscard]] const topology::Partition* partition_of(const Item& item) {
     const topology::ClusterMap* const map = newest_map(world());
     if (map == nullptr || map->partitions.empty()) return nullptr;
-    return &map->partitions[raw(map->partition_of(topology::slot_of(item.key)))];
+    return &map->partitions[raw(map->partition_of(final_slot_of(world(), item.key)))];
   }
 
   [[nodiscard]] static std::vector<Words> commands_of(const Item& item, const Attempt& attempt,
@@ -133,7 +133,7 @@ class MixedLevelsScenario final : public ClientScenario {
     const topology::Partition* const partition = partition_of(item);
     if (partition == nullptr || partition->epoch != item.epoch) return;
     if (last_restart_us_ >= item.began_us) return;
-    const DbIndex db{raw(newest_map(world())->partition_of(topology::slot_of(item.key)))};
+    const DbIndex db{raw(newest_map(world())->partition_of(final_slot_of(world(), item.key)))};
     for (const NodeNumber replica : partition->replicas) {
       Machine* const machine = machine_of(world(), replica);
       if (machine != nullptr) {

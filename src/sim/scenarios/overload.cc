@@ -169,7 +169,7 @@ class FullNodeScenario final : public FaultFreeScenario {
     const topology::Member* const member = member_of(world().machine(full), map);
     for (int i = 0; member != nullptr && i < 12; ++i) {
       const std::string key = fmt::format("full-node:{}", i);
-      const auto& entry = map.partitions[raw(map.partition_of(topology::slot_of(key)))];
+      const auto& entry = map.partitions[raw(map.partition_of(final_slot_of(world(), key)))];
       (topology::contains(entry.replicas, member->number) ? full_keys_ : free_keys_).push_back(key);
     }
     if (full_keys_.empty() || free_keys_.size() < 2) return;

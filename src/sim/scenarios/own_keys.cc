@@ -73,8 +73,8 @@ class OwnKeysScenario final : public ClientScenario {
   [[nodiscard]] std::string tag_beside(const std::string& tag) {
     constexpr int kTries = 16;
     const topology::ClusterMap* const map = newest_map(world());
-    const auto partition_of = [map](const std::string& key) {
-      return map->partition_of(topology::slot_of(key));
+    const auto partition_of = [this, map](const std::string& key) {
+      return map->partition_of(final_slot_of(world(), key));
     };
     for (int i = 1;; ++i) {
       std::string other = fmt::format("{{own:{}:{}}}", models_, i);

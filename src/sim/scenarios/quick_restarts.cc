@@ -63,7 +63,7 @@ class QuickRestartsScenario final : public ClientScenario {
     const std::string key = fmt::format("restart:{}", ++keys_);
     const std::optional<size_t> node = primary_of(key);
     if (!node || !copies_in_disorder(world()).empty()) return;
-    const PartitionIndex index = newest_map(world())->partition_of(topology::slot_of(key));
+    const PartitionIndex index = newest_map(world())->partition_of(final_slot_of(world(), key));
     const data::Partition* const partition = partition_at(*node, index);
     if (partition == nullptr || !partition->is_led_here()) return;
     const Write write{.node = *node,

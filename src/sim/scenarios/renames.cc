@@ -103,7 +103,7 @@ class RenamesScenario final : public ClientScenario {
     const data::Replicator* const replicator = replicator_of(machine);
     if (replicator == nullptr || !complaints().empty()) return;
     const PartitionIndex partition =
-        topology::partition_of(topology::slot_of(name_of_list(0)), replicator->count());
+        topology::partition_of(final_slot_of(world(), name_of_list(0)), replicator->count());
     const data::Replica& replica = replicator->partition(partition).replica();
     store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(partition)});
     if (!replica.is_in_sync() || keyspace.size() == 0) return;

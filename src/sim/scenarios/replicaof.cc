@@ -556,6 +556,7 @@ extern constexpr ScenarioRow kReplicaofScenario = {
     .is_exclusive = true,
     .allows_upgrade = true,
     .configure = &configure_replicaof,
-    .make = &make_scenario<Replicaof>};
+    .make = &make_scenario<Replicaof>,
+    .allows_key_groups = true};
 
 }  // namespace quoris::sim

@@ -83,6 +83,8 @@ struct ScenarioRow {
   bool owns_machines = false;
   // It needs several partitions or more than four nodes.
   bool needs_larger_cluster = false;
+  // It tolerates any placement of keys without hash tags. All non-exclusive scenarios must.
+  bool allows_key_groups = !is_exclusive;
 };
 
 [[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();

@@ -57,6 +57,7 @@ class Swarm {
   void draw_follower();
   void draw_healing();
   void configure_split();
+  void draw_key_groups();
 
  private:
   enum class Shape : uint8_t { any, unsplit, sharded };
@@ -150,7 +151,7 @@ void Swarm::draw_racks() {
 // A named scenario is upgraded only on request, and a run without faults has no restarts.
 void Swarm::draw_upgrade() {
   constexpr uint64_t kUpgradePermille = 200;
-  if (options_.split != SplitMode::no) return;
+  if (options_.split != SplitMode::no || options_.has_key_groups) return;
   if (!is_open("upgrade-from") || !is_open("scenario") || options_.fault_kinds.empty()) return;
   const auto allows_it = [](const std::string& name) {
     return find_scenario(name)->allows_upgrade;
@@ -226,6 +227,29 @@ void Swarm::configure_split() {
   if (options_.split != SplitMode::automatic || (has_spares && draws.chance(800))) {
     options_.settings.emplace_back("auto-split", "no");
   }
+}
+
+// Keys are named like r:7 and scenario:role:7. The rules range from groups of a few keys, through
+// whole workloads, to all keys.
+void Swarm::draw_key_groups() {
+  SimRng draws = rng("key groups");
+  const bool is_drawn = draws.chance(250);
+  // A search that names a scenario or a size has groups only on request.
+  if (options_.is_search && is_open("key-groups") && is_open("scenario") && is_open("nodes") &&
+      is_open("partitions")) {
+    options_.has_key_groups = is_drawn && options_.partitions > 1 &&
+                              options_.upgrade_from == nullptr &&
+                              options_.split != SplitMode::never;
+  }
+  for (const std::string& name : options_.scenarios) {
+    if (!find_scenario(name)->allows_key_groups) options_.has_key_groups = false;
+  }
+  if (!options_.has_key_groups) return;
+  std::string text = draws.chance(500) ? "r:1,c:,h:,l:0 " : "";
+  text += pick<std::string>(
+      rng("rules"),
+      {{"*0 *1", 30}, {"*:*:", 25}, {"*:*:*1 *2 r:", 20}, {"*:", 15}, {"*1 *", 5}, {"*", 5}});
+  options_.key_layout = KeyLayout::parse(text).value();
 }
 
 void Swarm::draw_environment() {
@@ -388,6 +412,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
       options.favoured_fault_points.push_back(server::kEarlyWindowPoint);
   }
   swarm.configure_split();
+  swarm.draw_key_groups();
   return options;
 }
 
@@ -423,6 +448,7 @@ std::string describe_options(const SimOptions& drawn) {
   if (drawn.split != SplitMode::no) {
     text += fmt::format(", split {}", kSplitModeNames.at(raw(drawn.split)));
   }
+  if (drawn.key_layout.has_groups()) text += ", key groups " + drawn.key_layout.text();
   if (drawn.has_follower) text += ", follower";
   if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (!drawn.hosts.empty()) text += fmt::format(", hosts {}", drawn.hosts);

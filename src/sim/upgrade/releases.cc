@@ -46,6 +46,8 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.5.0", WireFamily::data_format, 11, 12},
     {"0.6.0", WireFamily::bus_message, 50, 50},
     {"0.6.0", WireFamily::item, 50, 50},
+    {"0.6.0", WireFamily::mutation, 20, 20},
+    {"0.6.0", WireFamily::data_format, 13, 13},
     {"0.6.0", WireFamily::notification, 42, 43},
 });
 

@@ -35,13 +35,16 @@ constexpr ItemTraits kEntryTraits = {
 // Hash tags skew the sizes, which are estimated from a sample.
 class KeyIndex::Preparation {
  public:
-  Preparation(HashSecret secret, PartitionCapacity parts, const Tally::Sum& memory)
-      : secret_(secret), sampled_(raw(parts)) {
+  Preparation(HashSecret secret, PartitionCapacity parts, KeyLayout layout,
+              const Tally::Sum& memory)
+      : secret_(secret), keys_(std::move(layout)), sampled_(raw(parts)) {
     parts_.reserve(raw(parts));
     while (parts_.size() < raw(parts)) parts_.emplace_back(secret).table_.count_memory_in(memory);
   }
 
   [[nodiscard]] bool is_complete() const { return cursor_ == kEnd; }
+
+  [[nodiscard]] const KeyLayout& keys() const { return keys_; }
 
   [[nodiscard]] std::vector<KeyIndex>& parts() { return parts_; }
 
@@ -71,7 +74,7 @@ class KeyIndex::Preparation {
 
   [[nodiscard]] size_t partition_of(const Entry& entry) const {
     const auto parts = static_cast<uint32_t>(parts_.size());
-    return raw(key_slot::partition_of(key_slot::slot_of(entry.key()), parts));
+    return raw(key_slot::partition_of(keys_.slot_of(entry.key()), parts));
   }
 
   // Fills batch_, and returns the next cursor.
@@ -119,6 +122,7 @@ class KeyIndex::Preparation {
   }
 
   HashSecret secret_;
+  KeyLayout keys_;
   std::vector<KeyIndex> parts_;
   std::vector<size_t> sampled_;  // entries of the sample, by partition
   size_t sample_size_ = 0;
@@ -213,8 +217,14 @@ void KeyIndex::erase_from_part(uint64_t hash, const Entry& entry) {
   part->table_.erase_without_shrinking(hash, &entry);
 }
 
-bool KeyIndex::prepare_split(PartitionCapacity parts, const Tally::Sum& memory, size_t& work) {
-  if (split_ == nullptr) split_ = std::make_unique<Preparation>(secret_, parts, memory);
+bool KeyIndex::prepare_split(PartitionCapacity parts, const KeyLayout& keys,
+                             const Tally::Sum& memory, size_t& work) {
+  // A node that was away may have prepared for groups that have changed since.
+  if (split_ != nullptr && split_->keys() != keys &&
+      !QUORIS_PLANTED("store: prepared tables outlive their key groups")) {
+    cancel_split();
+  }
+  if (split_ == nullptr) split_ = std::make_unique<Preparation>(secret_, parts, keys, memory);
   QUORIS_ASSERT(split_->parts().size() == raw(parts));
   while (work > 0 && !split_->is_complete()) work -= std::min(work, split_->step(table_, work));
   return split_->is_complete();

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/key_layout.h"
 #include "base/partition_count.h"
 #include "base/tally.h"
 #include "store/entry.h"
@@ -99,8 +100,9 @@ class KeyIndex {
 
   // --- the split --------------------------------------------------------------------------------
   // Prepares about `work` entries, and subtracts what it has done. Returns true when all entries
-  // are in their parts. The parts' tables count in `memory`.
-  bool prepare_split(PartitionCapacity parts, const Tally::Sum& memory, size_t& work);
+  // are in their parts. The parts' tables count in `memory`. With other `keys` it starts over.
+  bool prepare_split(PartitionCapacity parts, const KeyLayout& keys, const Tally::Sum& memory,
+                     size_t& work);
   void cancel_split();
 
   // Returns the parts by partition, and leaves this index empty.

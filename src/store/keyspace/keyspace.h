@@ -207,8 +207,9 @@ class Keyspace {
   }
 
   // --- the split (key_index.h) ----------------------------------------------------------------
-  bool prepare_split(PartitionCapacity parts, const Tally::Sum& memory, size_t& work) {
-    return index_.prepare_split(parts, memory, work);
+  bool prepare_split(PartitionCapacity parts, const KeyLayout& keys, const Tally::Sum& memory,
+                     size_t& work) {
+    return index_.prepare_split(parts, keys, memory, work);
   }
 
   void cancel_split() { index_.cancel_split(); }

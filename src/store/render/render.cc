@@ -87,6 +87,7 @@ class KeyRenderer {
       case MutationKind::move_key:
         break;
       case MutationKind::split:
+      case MutationKind::grouped_split:
         return;
     }
     write_value(entry(), true);

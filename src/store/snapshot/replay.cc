@@ -38,7 +38,7 @@ Outcome outcome_of(bool applied) { return applied ? Outcome::applied : Outcome::
 
 Outcome Replay::load(const Mutation& mutation) {
   if (!store_.is_valid(mutation.db)) return Outcome::damage;
-  if (mutation.kind == MutationKind::flush || mutation.kind == MutationKind::split) {
+  if (mutation.kind == MutationKind::flush || is_split(mutation.kind)) {
     return outcome_of(apply(store_, mutation));
   }
   const bool is_piece =
@@ -64,7 +64,7 @@ Outcome Replay::replay(const Mutation& mutation) {
     if (mutation.version <= store_.db_version(mutation.db)) return Outcome::skipped;
     return outcome_of(apply(store_, mutation));
   }
-  if (mutation.kind == MutationKind::split) return outcome_of(apply(store_, mutation));
+  if (is_split(mutation.kind)) return outcome_of(apply(store_, mutation));
   if (mutation.key.size() > kLengthMax) return Outcome::damage;
   if (follows_put(mutation)) return outcome_of(apply(store_, mutation));
   const Outcome outcome = replay_on_key(mutation);

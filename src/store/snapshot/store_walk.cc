@@ -54,7 +54,7 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
 // What touches a whole database later is in the log.
 void StoreWalk::emit_preamble(MutationSink& out) {
   if (store_.has_split() && !QUORIS_PLANTED("store: a snapshot lacks the split")) {
-    out.emit(split_mutation(store_.capacity(), store_.versions().last()));
+    out.emit(split_mutation(store_.capacity(), store_.key_layout(), store_.versions().last()));
   }
   for (size_t i = 0; i < db_versions_.size(); ++i) {
     if (db_versions_[i] == kNoVersion) continue;

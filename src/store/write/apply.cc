@@ -91,6 +91,7 @@ bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
     case MutationKind::flush:
     case MutationKind::swap:
     case MutationKind::split:
+    case MutationKind::grouped_split:
       break;
   }
   return false;
@@ -110,7 +111,7 @@ bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
     store.before_replace(mutation.db);
     store.before_replace(mutation.other_db);
     store.swap_dbs(mutation.db, mutation.other_db, mutation.version);
-  } else if (mutation.kind == MutationKind::split) {
+  } else if (is_split(mutation.kind)) {
     applied = store.split(mutation);
   } else {
     if (mutation.key.size() > kLengthMax) return false;

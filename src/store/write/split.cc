@@ -44,7 +44,14 @@ void spread_link_marker(Store& store, const Entry& marker) {
 
 }  // namespace
 
-void Store::set_partitions(PartitionCount count, PartitionCapacity capacity) {
+void Store::use_key_layout(KeyLayout keys) {
+  key_layout_ = std::move(keys);
+  if (key_layout_.has_groups()) need_format(DataFormat::key_groups);
+}
+
+void Store::set_partitions(PartitionCount count, PartitionCapacity capacity, KeyLayout keys) {
+  if (keys.has_groups()) QUORIS_ASSERT(raw(count) > 1);
+  use_key_layout(std::move(keys));
   partitions_ = count;
   capacity_ = capacity;
   if (raw(count) == raw(capacity)) return;
@@ -66,13 +73,13 @@ void Store::list_all_partitions() {
   listed_ = databases_.size();
 }
 
-bool Store::prepare_split(size_t work_max) {
+bool Store::prepare_split(const KeyLayout& keys, size_t work_max) {
   if (raw(partitions_) == raw(capacity_)) return true;
   is_preparing_split_ = true;
   bool is_prepared = true;
   for_each_unsplit(*this, [&](DbIndex, Keyspace& keyspace) {
     if (keyspace.size() == 0) return keyspace.cancel_split();
-    is_prepared = is_prepared && keyspace.prepare_split(capacity_, split_memory_, work_max);
+    is_prepared = is_prepared && keyspace.prepare_split(capacity_, keys, split_memory_, work_max);
   });
   return is_prepared;
 }
@@ -88,7 +95,9 @@ bool Store::split(const Mutation& mutation) {
   if (mutation.count != raw(capacity) || !key_slot::is_partition_count(raw(capacity))) return false;
   // A tool's store learns its capacity here.
   if (capacity_ != capacity && capacity_ != PartitionCapacity{1}) return false;
-  if (raw(partitions_) == raw(capacity)) return true;
+  Result<KeyLayout> keys = KeyLayout::parse(mutation.value);
+  if (!keys || keys->has_groups() != (mutation.kind == MutationKind::grouped_split)) return false;
+  if (raw(partitions_) == raw(capacity)) return *keys == key_layout_;
   const PartitionLayout layout(capacity);
   if (layout.size() > databases()) return false;
   QUORIS_ASSERT(undo_log_ == nullptr);
@@ -100,7 +109,7 @@ bool Store::split(const Mutation& mutation) {
     before_replace(layout.keyspace(PartitionIndex{0}, number));
   });
   const Entry* const marker = db(DbIndex{0}).find(db(DbIndex{0}).hashed(kLinkMarkerKey));
-  while (!prepare_split(Breath::kUnits)) breath_.work(Breath::kUnits);
+  while (!prepare_split(*keys, Breath::kUnits)) breath_.work(Breath::kUnits);
   for_each_unsplit(*this, [&](DbIndex number, Keyspace& keyspace) {
     if (keyspace.size() == 0) return;
     keyspace.split([&](PartitionIndex partition) -> Keyspace& {
@@ -109,6 +118,7 @@ bool Store::split(const Mutation& mutation) {
   });
   cancel_split();
   partitions_ = PartitionCount{raw(capacity)};
+  use_key_layout(*std::move(keys));
   has_split_ = true;
   if (marker != nullptr && marker->type() == Type::string &&
       !QUORIS_PLANTED("store: a split leaves the link's marker in one partition")) {

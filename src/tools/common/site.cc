@@ -209,7 +209,7 @@ Status Site::for_each_master(const std::function<Status(Client&)>& visit) {
 }
 
 Client& Site::owner_of(std::string_view key) const {
-  return is_redis_cluster() ? *slots_[raw(topology::slot_of(key))] : entry_;
+  return is_redis_cluster() ? *slots_[raw(key_slot::slot_of(key))] : entry_;
 }
 
 // `nodes` has each key's node, or null once the key is done.

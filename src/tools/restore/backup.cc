@@ -17,6 +17,7 @@
 #include "cluster/data/transactions/records.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/slot.h"
 #include "cluster/topology/split.h"
 #include "persistence/mutation_codec.h"
@@ -138,6 +139,7 @@ Status Backup::find_cluster() {
   partitions_ = static_cast<uint16_t>(map->partitions.size());
   capacity_ = static_cast<PartitionCapacity>(topology::partition_capacity(*map));
   is_growable_ = topology::is_growable(*map);
+  key_layout_ = topology::key_layout_in(*map);
   member_ = (*file)->number;
   map_partitions_ = map->partitions;
   return ok();
@@ -219,7 +221,10 @@ Status Backup::find_copies() {
   bytes_ = report->snapshot_bytes + report->log_bytes;
   replicas_ = scanner.replica_states();
   history_ = scanner.finish();
-  if (beside->has_split()) partitions_ = raw(capacity_);
+  if (beside->has_split()) {
+    partitions_ = raw(capacity_);
+    key_layout_ = beside->key_layout();
+  }
   take_hints(std::move(beside));
   fit_to_partitions();
   // What a repair left out may lie anywhere.
@@ -242,15 +247,16 @@ void Backup::fit_to_partitions() {
   history_.commits.resize(partitions_);
 }
 
-void Backup::assume_split() {
+void Backup::assume_split(const Backup& sharded) {
   QUORIS_ASSERT(is_growable_);
+  key_layout_ = sharded.key_layout();
   partitions_ = raw(capacity_);
   take_hints(std::move(beside_));
   fit_to_partitions();
 }
 
 PartitionIndex Backup::partition_of(std::string_view key) const {
-  return topology::partition_of(topology::slot_of(key), partitions_);
+  return topology::partition_of(key_layout_.slot_of(key), partitions_);
 }
 
 bool Backup::is_in_share(const Share& share, std::string_view key) const {

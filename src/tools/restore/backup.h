@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "base/key_layout.h"
 #include "cluster/data/hints/hint_store.h"
 #include "cluster/data/hints/tombstones.h"
 #include "cluster/data/replica/replica_state.h"
@@ -61,8 +62,10 @@ class Backup {
 
   [[nodiscard]] store::PartitionLayout layout() const { return store::PartitionLayout(capacity_); }
 
+  [[nodiscard]] const KeyLayout& key_layout() const { return key_layout_; }
+
   // Another directory shows that the cluster has split. REQUIRES: it is growable.
-  void assume_split();
+  void assume_split(const Backup& sharded);
 
   // Of each partition.
   [[nodiscard]] const std::vector<data::ReplicaState>& replicas() const { return replicas_; }
@@ -162,6 +165,7 @@ class Backup {
   uint16_t partitions_ = 0;
   PartitionCapacity capacity_{0};
   bool is_growable_ = false;
+  KeyLayout key_layout_;  // goes with partitions_
   NodeNumber member_{0};
   std::vector<topology::Partition> map_partitions_;
   std::vector<data::ReplicaState> replicas_;

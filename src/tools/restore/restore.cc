@@ -109,10 +109,9 @@ class Restorer {
       }
     }
     if (Status spared = do_without(damaged); !spared) return spared;
-    const uint16_t most =
-        (*std::ranges::max_element(backups_, {}, &Backup::partitions))->partitions();
+    const Backup& most = **std::ranges::max_element(backups_, {}, &Backup::partitions);
     for (const auto& backup : backups_) {
-      if (backup->partitions() < most) backup->assume_split();
+      if (backup->partitions() < most.partitions()) backup->assume_split(most);
     }
     return ok();
   }

@@ -49,7 +49,9 @@ Survivor inspect_survivor(Disk& disk, const std::string& directory, int64_t now_
     return {.transactions = {"TRANSACTIONS COULD NOT BE CHECKED: " + opened.error().message}};
   }
   Backup& backup = **opened;
-  return {.transactions = describe_transactions(backup), .is_sharded = backup.partitions() > 1};
+  return {.transactions = describe_transactions(backup),
+          .is_sharded = backup.partitions() > 1,
+          .key_layout = backup.key_layout()};
 }
 
 }  // namespace quoris::tools::restore

@@ -11,12 +11,14 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "base/key_layout.h"
 
 namespace quoris::tools::restore {
 
 struct Survivor {
   std::vector<std::string> transactions;  // the lines to print
   bool is_sharded = false;                // by its map or by its data
+  KeyLayout key_layout{};
 };
 
 // Reads the directory, and changes nothing. Blocks.

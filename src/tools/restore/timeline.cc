@@ -24,9 +24,7 @@ std::optional<size_t> owner_of(const Mutation& mutation, const store::PartitionL
   return partition && *partition < raw(layout.capacity()) ? partition : std::nullopt;
 }
 
-bool is_split_mutation(const Mutation& mutation) {
-  return mutation.kind == store::MutationKind::split;
-}
+bool is_split_mutation(const Mutation& mutation) { return store::is_split(mutation.kind); }
 
 bool is_partial(const data::ReplicaState& state) {
   return state.completeness == data::Completeness::partial;

@@ -7,6 +7,8 @@
 
 namespace quoris::topology {
 
+using key_slot::slot_of;
+
 namespace {
 
 // CRC16/XMODEM bit by bit, as the specification defines it.

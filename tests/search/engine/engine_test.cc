@@ -66,7 +66,7 @@ class Member final : public EngineOwner {
   }
 
   void split() {
-    REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, store::kNoVersion)));
+    REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, {}, store::kNoVersion)));
   }
 
   // Both return the steps that they took.

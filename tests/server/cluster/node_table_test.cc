@@ -159,7 +159,7 @@ TEST_CASE("RING KEY: slot, partition, epoch, who holds it and who is to", "[serv
   TestCluster cluster(512, 2);
   cluster.join();
   cluster.join();
-  const Slot slot = topology::slot_of("foo");  // 12182
+  const Slot slot = key_slot::slot_of("foo");  // 12182
   topology::Partition& partition = cluster.map.partitions[raw(slot) / 32];
   partition.replicas = topology::testing::nodes({1, 2});
   partition.primary.node = NodeNumber{2};

@@ -79,7 +79,9 @@ struct Planning {
   ForwardedCaller client{"", ""};
   topology::ClusterMap map;
   CountingRng rng;
-  PlanContext context{.client = client, .levels = {}, .map = map, .rng = rng};
+  KeyLayout key_layout;
+  PlanContext context{
+      .client = client, .levels = {}, .map = map, .key_layout = key_layout, .rng = rng};
   std::unique_ptr<Plan> plan;
   Step last;
 };

@@ -318,7 +318,7 @@ TEST_CASE("shared data: figures are of all partitions", "[server]") {
   CHECK(says({"INFO", "replication"}, "\ncopies_led:"));
   CHECK_FALSE(says({"INFO", "replication"}, "\ncopies_led:0\r"));
   CHECK(says({"INFO", "replication"}, "\ncopies_walks_given:0\r\n"));
-  const std::string slot = fmt::format("{}", raw(topology::slot_of("key:7")));
+  const std::string slot = fmt::format("{}", raw(key_slot::slot_of("key:7")));
   CHECK(cluster.machine.ask({"CLUSTER", "COUNTKEYSINSLOT", slot}) == ":1\r\n");
   CHECK(says({"CLUSTER", "GETKEYSINSLOT", slot, "5"}, "key:7"));
 }

@@ -13,7 +13,7 @@ bool stays(std::vector<std::string_view> arguments) {
   static const command::CommandTable table(command_families());
   const command::Command* command = table.find(arguments[0]);
   REQUIRE(command != nullptr);
-  return patterns_stay_in(topology::slot_of("{k}l"), *command, arguments);
+  return patterns_stay_in(key_slot::slot_of("{k}l"), *command, arguments);
 }
 
 }  // namespace

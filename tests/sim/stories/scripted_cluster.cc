@@ -22,7 +22,7 @@ constexpr uint64_t kLatencyUs = 200;
 constexpr uint64_t kStepTimeoutMs = 15'000;
 
 PartitionIndex partition_of_key(std::string_view key) {
-  return topology::partition_of(topology::slot_of(key), kPartitionCount);
+  return topology::partition_of(key_slot::slot_of(key), kPartitionCount);
 }
 
 bool has_role(const Roles& roles, size_t role) { return std::ranges::count(roles, role) > 0; }

@@ -26,6 +26,9 @@ namespace errors = command::errors;
 using command::is;
 
 constexpr std::string_view kNodeIsNoMaster = "ERR The specified node is not a master";
+constexpr std::string_view kSlotsWithKeyGroups =
+    "ERR this cluster has key-groups, so clients can't route by slot: connect to the usual port, "
+    "with cluster-client-mode any or single";
 
 void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   if (in_cluster_mode(context) == nullptr) return;
@@ -33,6 +36,12 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   const auto write = [&node, kind](resp::ReplyWriter& reply, const ClusterView& view) {
     node.cluster_replies.write(kind, view, reply);
   };
+  // Operators and monitoring tools still get CLUSTER NODES.
+  if (node.runtime.key_layout().has_groups() &&
+      node.runtime.client_mode(context.session().port) == ClusterClientMode::slots &&
+      (kind != ClusterReplies::Kind::nodes || !context.session().library_name().empty())) {
+    return context.reply().error(kSlotsWithKeyGroups);
+  }
   // CLUSTER NODES replies at once, because its flags tell the client that the master is failing.
   if (kind != ClusterReplies::Kind::nodes && refuse_discovery(context)) return;
   if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
@@ -72,7 +81,8 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
     keyspace.for_each([&](store::Entry& entry) {
       breath.work();
       const std::string_view key = entry.key();
-      if (topology::slot_of(key) != slot || entry.is_expired(node.runtime.now_ms())) return true;
+      if (node.runtime.key_layout().slot_of(key) != slot || entry.is_expired(node.runtime.now_ms()))
+        return true;
       if (visited != nullptr && visited->find(visited->hashed(key)) != nullptr) return true;
       goes_on = visit(key);
       return goes_on;
@@ -201,7 +211,7 @@ void handle_cluster_myshardid(NodeContext& context) {
 
 void handle_cluster_keyslot(NodeContext& context) {
   if (in_cluster_mode(context) == nullptr) return;
-  context.reply().integer(raw(topology::slot_of(context.argument(2))));
+  context.reply().integer(raw(context.node().runtime.key_layout().slot_of(context.argument(2))));
 }
 
 void handle_cluster_countkeysinslot(NodeContext& context) {

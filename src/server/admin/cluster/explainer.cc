@@ -5,6 +5,7 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/key_groups.h"
 #include "server/admin/modules.h"
 #include "server/exec/watching.h"
 #include "server/routing/shared_data.h"
@@ -13,7 +14,7 @@ namespace quoris::server {
 
 void Explainer::explain(Session& session, std::string_view key) {
   const topology::ClusterMap& map = node_.runtime.cluster()->map();
-  const Slot slot = topology::slot_of(key);
+  const Slot slot = topology::key_layout_in(map).slot_of(key);
   const PartitionIndex partition = map.partition_of(slot);
   const topology::Partition& entry = *map.find(partition);
   // Nodes that this node has not heard from yet are skipped, and shown as not answering.
@@ -21,11 +22,13 @@ void Explainer::explain(Session& session, std::string_view key) {
   std::erase_if(nodes, [this](NodeNumber node) {
     return node != node_.runtime.cluster()->number() && !replication_.has_heard(node);
   });
+  const KeyLayout planned = topology::planned_key_layout(map);
   const Explanation known{.slot = slot,
                           .partition = partition,
                           .entry = entry,
                           .has_hint = replication_.requests().has_hint(session.db, key),
-                          .reports = {}};
+                          .reports = {},
+                          .group = std::string(planned.group_of(key).value_or(""))};
   const SlotId place = node_.connections.replies().open_slot(session);
   // A database that is not available holds no keys, and some nodes may not know the question.
   const bool is_numbered = session.db != DbIndex{0};

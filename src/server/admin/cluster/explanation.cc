@@ -105,6 +105,7 @@ void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map
     for (const NodeNumber node : nodes) write_replica_row(reply, map, explanation, node, now_ms);
   });
   fields.number("partitions", std::max<size_t>(map.partitions.size(), 1));  // 1 if standalone
+  if (!explanation.group.empty()) fields.text("group", explanation.group);
 }
 
 }  // namespace quoris::server

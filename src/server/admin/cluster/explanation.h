@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/fields.h"
@@ -35,6 +36,7 @@ struct Explanation {
   topology::Partition entry;  // from the map of the node that runs EXPLAIN
   bool has_hint = false;      // that node holds a hint for the key
   std::vector<ReplicaReport> reports;
+  std::string group{};  // empty: none. Before the split, the key group that the key will be in
 };
 
 // Returns the nodes that hold a replica or are about to get one, the primary first.

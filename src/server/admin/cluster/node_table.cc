@@ -10,6 +10,7 @@
 #include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/plan_costs.h"
@@ -253,7 +254,7 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatu
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {
-  const Slot slot = topology::slot_of(key);
+  const Slot slot = topology::key_layout_in(map).slot_of(key);
   const PartitionIndex index = map.partition_of(slot);
   const topology::Partition& partition = *map.find(index);
   std::vector<NodeNumber> others = partition.replicas;
@@ -269,6 +270,8 @@ void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string
   fields.text("primary", name_and_address(map, partition.primary.node));
   fields.begin("replicas");
   write_nodes(reply, map, others);
+  const KeyLayout planned = topology::planned_key_layout(map);
+  if (const auto group = planned.group_of(key)) fields.text("group", *group);
   if (coming.empty()) return;
   fields.begin("coming");
   write_nodes(reply, map, coming);

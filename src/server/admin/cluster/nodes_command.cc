@@ -70,7 +70,8 @@ void handle_explain(NodeContext& context) {
   ClusterView view = cluster_view(node);
   fill_own_address(context.session().stream(), view);
   const DbIndex db = context.session().db;
-  Explanation explanation{.slot = topology::slot_of(key), .entry = {}, .reports = {}};
+  Explanation explanation{
+      .slot = node.runtime.key_layout().slot_of(key), .entry = {}, .reports = {}};
   explanation.entry.primary.node = view.self;
   explanation.entry.replicas = {view.self};
   explanation.reports.push_back(

@@ -109,7 +109,8 @@ std::vector<SlotKeys> count_keys(Modules& node, const SlotChoice& choice) {
       if (keyspace == nullptr) continue;
       keyspace->for_each([&](store::Entry& entry) {
         breath.work();
-        if (!entry.is_expired(node.runtime.now_ms())) ++keys[raw(topology::slot_of(entry.key()))];
+        if (entry.is_expired(node.runtime.now_ms())) return true;
+        ++keys[raw(node.runtime.key_layout().slot_of(entry.key()))];
         return true;
       });
     }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "cluster/member/member.h"
+#include "cluster/topology/declarations.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 #include "command/errors.h"
@@ -55,6 +56,10 @@ void handle_cluster_split(NodeContext& context) {
   if (!topology::is_growable(cluster->map())) {
     return context.reply().error(
         command::errors::change_refused(topology::split_obstacle(cluster->map(), false)));
+  }
+  if (const std::string veto = topology::declaration_against_split(cluster->map(), false);
+      !veto.empty()) {
+    return context.reply().error(command::errors::change_refused(veto));
   }
   for (const topology::Member& one : cluster->map().members) {
     const uint64_t bytes = one.number == cluster->number()

@@ -15,6 +15,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
+#include "server/settings/client_port.h"
 #include "server/settings/config_file.h"
 
 namespace quoris::server {
@@ -93,6 +94,11 @@ void redact_secrets(NodeContext& context, size_t first) {
 
 Status apply_on_edge(Modules& node, const SettingRow& row) {
   if (!row.has(on_edge)) return ok();
+  const SettingValues& values = node.runtime.values();
+  if (row.name == "cluster-client-mode" && values.cluster_client_mode == ClusterClientMode::slots &&
+      !values.key_groups.empty()) {
+    return Error{Errc::invalid_argument, std::string(kGroupsExcludeSlots)};
+  }
   return node.runtime.edge().apply_setting(row.name, node.runtime.values());
 }
 

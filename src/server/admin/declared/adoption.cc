@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -110,6 +111,7 @@ class Adopter {
                                  map_.find_setting(declared.name) == nullptr;
       if (forbids_split || QUORIS_PLANTED("declared: an upgrade applies old declarations"))
         continue;
+      if (declared.name == topology::kKeyGroupsSetting) continue;  // no older release had it
       // A local setting is adopted only unanimously, so one value is enough. It may have many.
       if (declared_kind(*find_setting(declared.name)) == DeclaredKind::local &&
           topology::declared_value(first.values, declared.name) != nullptr) {
@@ -257,6 +259,9 @@ std::string_view adoption_obstacle(const ClusterMap& map, const Setting& declare
   }
   if (declared.name == topology::kPrimaryRackSetting && !is_usable_rack(map, declared.value)) {
     return "no member is in that rack";
+  }
+  if (declared.name == topology::kKeyGroupsSetting) {
+    return topology::key_groups_obstacle(map, declared.value);
   }
   if (declared.name != kSourceSetting) return {};
   if (declared.value == kNoDeclaredSource) return "only REPLICAOF NO ONE promotes a standby";

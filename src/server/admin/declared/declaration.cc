@@ -7,6 +7,7 @@
 #include "access/password.h"
 #include "base/field_codec.h"
 #include "base/join_strings.h"
+#include "base/key_layout.h"
 #include "base/planted.h"
 #include "server/admin/cluster_wide/cluster_config.h"
 #include "server/admin/declared/configured_users.h"
@@ -69,7 +70,8 @@ topology::Declaration full_declaration(const Settings& settings) {
 
 topology::Declaration declaration_to_announce(const Settings& settings) {
   topology::Declaration announced;
-  size_t room = kLocalDeclarationBytesMax;
+  static_assert(KeyLayout::kTextBytesMax < kLocalDeclarationBytesMax);
+  size_t room = kLocalDeclarationBytesMax - settings.values().key_groups.size();
   topology::Declaration all = full_declaration(settings);
   std::stable_partition(all.begin(), all.end(), [](const topology::Setting& declared) {
     return declared.value != default_value(*find_setting(declared.name));

@@ -12,6 +12,7 @@
 #include "server/admin/declared/configured_users.h"
 #include "server/admin/declared/declaration.h"
 #include "server/admin/modules.h"
+#include "server/settings/client_port.h"
 
 namespace quoris::server {
 
@@ -80,6 +81,9 @@ void DeclaredSettings::tick() {
   refresh();
   announce_changed_password();
   report_passwords();
+  const bool has_clash = serves_slots(runtime_.values()) && !runtime_.values().key_groups.empty();
+  runtime_.conditions().set(Condition::slots_with_key_groups,
+                            std::string(has_clash ? kGroupsExcludeSlots : ""));
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == decided_ || map.version != compared_ || !adoption_.changes.empty()) return;
   if (cluster_.leader() != cluster_.number() || runtime_.is_stopping()) return;

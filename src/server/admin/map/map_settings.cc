@@ -15,6 +15,7 @@
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -23,6 +24,7 @@
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/settings/client_port.h"
 
 namespace quoris::server {
 namespace {
@@ -60,7 +62,12 @@ std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
   const std::optional<PlacementSetting> found = placement_setting_of(row, member);
   if (!found) {
     const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = value};
-    return {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }};
+    return {[change](const ClusterMap& map) -> std::optional<topology::MapChange> {
+      // Even an empty value would lock older releases out.
+      if (change.name == topology::kKeyGroupsSetting && change.value == key_groups_of(map))
+        return std::nullopt;
+      return change;
+    }};
   }
   const PlacementSetting placement{.kind = found->kind, .node = found->node, .value = value};
   return {[placement](const ClusterMap& map) { return note_before(map, placement); },
@@ -103,7 +110,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       row.name == topology::kDegradedLatencySetting || row.name == topology::kAutoSplitSetting ||
-      row.name == topology::kPrimaryRackSetting ||
+      row.name == topology::kPrimaryRackSetting || row.name == topology::kKeyGroupsSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }
@@ -173,6 +180,11 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   if (row.name.starts_with("search-") && !cluster.supports(topology::Feature::query_settings)) {
     return refuse("it needs release 0.6.0 or later on every node of the cluster");
   }
+  if (row.name == topology::kKeyGroupsSetting) {
+    const std::string_view obstacle = topology::key_groups_obstacle(cluster.map(), *value);
+    if (!obstacle.empty()) return refuse(obstacle);
+    if (!value->empty() && serves_slots(node.runtime.values())) return refuse(kGroupsExcludeSlots);
+  }
   std::vector<ChangeStep> steps = steps_to(row, cluster.number(), *value);
   steps.insert(steps.begin(), [names = std::array{std::string(row.name)}](const ClusterMap& map) {
     return record_override(map, names);
@@ -186,6 +198,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
     const bool is_of_all = row.has(in_map) && !placement_setting_of(row, topology::kNoNode);
     const bool is_recorded = settings.is_given(row.name) || value_after_upgrade(row).has_value();
     if (!is_of_all || !is_recorded) continue;
+    if (row.name == topology::kKeyGroupsSetting && settings.values().key_groups.empty()) continue;
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
   }

@@ -32,7 +32,10 @@ Applier::Applier(Runtime& runtime, Connections& connections, std::string address
       sequencer_(sequencer),
       events_(std::move(events)),
       timer_(runtime, [this] { go_on(); }) {
-  if (sequencer != nullptr) batcher_.emplace(runtime.commands(), address_, sequencer->partitions());
+  if (sequencer != nullptr) {
+    batcher_.emplace(runtime.commands(), address_, sequencer->partitions(),
+                     sequencer->key_layout());
+  }
 }
 
 void Applier::add(Parcel parcel) {

@@ -202,7 +202,7 @@ void CommandFeed::note_slots(const command::Command& command, Words words) {
   if (!keys) return;
   lies_apart_ = is_on_data && keys->empty();  // FLUSHDB and its like
   for (const command::FoundKey& key : *keys) {
-    const Slot slot = topology::slot_of(words[key.position]);
+    const Slot slot = runtime_.key_layout().slot_of(words[key.position]);
     lies_apart_ = lies_apart_ || slot_.value_or(slot) != slot;
     slot_ = slot;
   }

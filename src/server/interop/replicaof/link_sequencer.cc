@@ -53,8 +53,9 @@ std::string reply_to_failure(std::string_view error, bool is_split) {
 }  // namespace
 
 LinkSequencer::LinkSequencer(const command::CommandTable& commands, uint64_t generation,
-                             size_t partitions)
-    : footprints_(commands),
+                             size_t partitions, KeyLayout keys)
+    : key_layout_(std::move(keys)),
+      footprints_(commands),
       generation_(generation),
       previous_(partitions),
       known_(std::make_shared<Known>(Known{.markers = std::vector<LinkMarker>(partitions)})) {}
@@ -150,7 +151,7 @@ std::vector<PartitionIndex> LinkSequencer::partitions_of(std::string_view conten
     return partitions;
   }
   for (const member::Footprint::Key& key : footprint_.keys) {
-    partitions.push_back(topology::partition_of(topology::slot_of(key.name), count));
+    partitions.push_back(topology::partition_of(key_layout_.slot_of(key.name), count));
   }
   std::ranges::sort(partitions);
   partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/key_layout.h"
 #include "cluster/member/contract/request.h"
 #include "server/exec/link_protocol.h"
 #include "server/interop/replicaof/parcel.h"
@@ -33,7 +34,10 @@ class LinkSequencer final : public LinkHooks {
   // More: one node does work that all could share. Fewer: more such changes.
   static constexpr unsigned kJoinsMax = 128;
 
-  LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions);
+  LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions,
+                KeyLayout keys = {});
+
+  [[nodiscard]] const KeyLayout& key_layout() const { return key_layout_; }
 
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(previous_.size()); }
 
@@ -100,6 +104,7 @@ class LinkSequencer final : public LinkHooks {
   [[nodiscard]] member::Ended unpack_batch_answer(member::Ended ended) const;
   [[nodiscard]] member::Ended stamp_transaction(member::Command& request, member::Ended ended);
 
+  KeyLayout key_layout_;  // from the same map as the number of partitions
   FootprintFinder footprints_;
   member::Footprint footprint_;
   uint64_t generation_;

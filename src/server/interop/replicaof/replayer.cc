@@ -8,6 +8,7 @@
 
 #include "base/planted.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/key_groups.h"
 #include "server/storage/storage.h"
 #include "store/type_info.h"
 
@@ -34,7 +35,8 @@ Replayer::Replayer(const LinkParts& parts, const SourceSetting& source, StoredSt
       events_(events),
       sequencer_(source.is_fenced() ? std::make_unique<LinkSequencer>(
                                           parts.runtime.commands(), source.generation,
-                                          parts.runtime.cluster()->map().partitions.size())
+                                          parts.runtime.cluster()->map().partitions.size(),
+                                          topology::key_layout_in(parts.runtime.cluster()->map()))
                                     : nullptr),
       applier_(parts.runtime, parts.connections, format_host_port(source.address), sequencer_.get(),
                events),

@@ -24,8 +24,9 @@ constexpr size_t kGatheredBytesMax = size_t{1} << 20;
 }  // namespace
 
 WriteBatcher::WriteBatcher(const command::CommandTable& commands, std::string address,
-                           uint32_t partitions)
+                           uint32_t partitions, const KeyLayout& layout)
     : commands_(commands),
+      layout_(layout),
       address_(std::move(address)),
       writes_max_(std::max(
           kGatheredWritesMin,
@@ -43,7 +44,7 @@ bool WriteBatcher::add(DbIndex db, Words words) {
   const size_t bytes = words.size() + total_length(words);
   if (bytes > kLinkBatchBytesMax) return false;
 
-  const PartitionIndex partition = topology::partition_of(topology::slot_of(words[1]), partitions);
+  const PartitionIndex partition = topology::partition_of(layout_.slot_of(words[1]), partitions);
   const bool needs_memory = command->has(command::denyoom);
   // A full primary must still accept the deletes that make room for the next write.
   const auto fits = [&](const Batch& batch) {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/key_layout.h"
 #include "command/table.h"
 #include "server/interop/replicaof/parcel.h"
 #include "server/routing/remote_request.h"
@@ -26,8 +27,9 @@ class WriteBatcher {
  public:
   using Words = std::span<const std::string_view>;
 
-  // `address`: the source's, as MONITOR and the slow log show it.
-  WriteBatcher(const command::CommandTable& commands, std::string address, uint32_t partitions);
+  // `address`: the source's, as MONITOR and the slow log show it. `layout` outlives this.
+  WriteBatcher(const command::CommandTable& commands, std::string address, uint32_t partitions,
+               const KeyLayout& layout);
 
   // Returns false, and does nothing, if the command can't be batched. Otherwise set_position()
   // must be called next.
@@ -58,6 +60,7 @@ class WriteBatcher {
   static constexpr size_t kNone = SIZE_MAX;
 
   const command::CommandTable& commands_;
+  const KeyLayout& layout_;
   std::string address_;
   size_t writes_max_;
   std::vector<Batch> batches_;

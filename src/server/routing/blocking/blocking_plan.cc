@@ -208,7 +208,8 @@ Step BlockingPlan::send_deferred(const PlanContext& context, const PermitQueue& 
 }
 
 Step BlockingPlan::send_again(const PlanContext& context) {
-  if (partitions_ != runtime_.partitions()) first_.route_anew(runtime_.partitions());
+  if (partitions_ != runtime_.partitions())
+    first_.route_anew(runtime_.key_layout(), runtime_.partitions());
   return send_attempt(context);
 }
 

@@ -87,7 +87,8 @@ void RemoteWaits::on_fork() {
   registrations_ = {};
   watched_.clear();
   if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
-  for (const auto& [id, waiter] : waits_.all()) waits_.at(id).route_anew(runtime_.partitions());
+  for (const auto& [id, waiter] : waits_.all())
+    waits_.at(id).route_anew(runtime_.key_layout(), runtime_.partitions());
 }
 
 void RemoteWaits::follow_primaries() {

@@ -52,8 +52,8 @@ void Waiter::retry() {
   std::exchange(resume, nullptr)();
 }
 
-void Waiter::route_anew(uint16_t partitions) {
-  const std::optional<Slot> slot = only_slot_of(*request.command, arguments());
+void Waiter::route_anew(const KeyLayout& layout, uint16_t partitions) {
+  const std::optional<Slot> slot = only_slot_of(layout, *request.command, arguments());
   partition = slot ? topology::partition_of(*slot, partitions) : member::sequencer_of(partitions);
 }
 

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/key_layout.h"
 #include "server/exec/wait_table.h"
 #include "server/routing/blocking/protocol.h"
 #include "server/routing/blocking/worker_pools.h"
@@ -79,7 +80,7 @@ class Waiter : public KeyWait {
   void retry();
 
   // --- routing, among this many partitions
-  void route_anew(uint16_t partitions);
+  void route_anew(const KeyLayout& layout, uint16_t partitions);
   [[nodiscard]] bool spans_partitions(uint16_t partitions) const;
   [[nodiscard]] bool retries_at_sequencer(uint16_t partitions) const;
   // Returns the keys of a pop across slots that come before its first filled key.

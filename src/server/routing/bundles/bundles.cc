@@ -119,7 +119,8 @@ bool Bundles::has_suitable_successor(Session& session, Slot slot) const {
   if (session.input_end() <= session.next_command() + 1) return false;
   const resp::RequestReader& reader = session.reader();
   const Arguments arguments = reader.arguments(reader.commands()[session.progress.executed + 1]);
-  if (is_sharded() && (arguments.size() < 2 || topology::slot_of(arguments[1]) != slot))
+  if (is_sharded() &&
+      (arguments.size() < 2 || parts_.runtime.key_layout().slot_of(arguments[1]) != slot))
     return false;
   const command::Command* const next = parts_.runtime.commands().find(arguments.front());
   return next != nullptr && is_suitable(*next) && has_one_key_and_is_small(*next, arguments);

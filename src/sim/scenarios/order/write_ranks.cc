@@ -21,6 +21,7 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/transport/peers.h"
 #include "cluster/topology/slot.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
 namespace quoris::sim {
@@ -160,7 +161,8 @@ class WriteRanks final : public TransactionScenario {
   [[nodiscard]] bool must_precede(const Write& first, const Write& second) const {
     if (first.connection != second.connection || first.is_acknowledged) return false;
     return first.rank() < second.rank() || first.is_barrier || second.is_barrier ||
-           topology::slot_of(first.key) == topology::slot_of(second.key) ||
+           final_slot_of(context().world, first.key) ==
+               final_slot_of(context().world, second.key) ||
            context().options.partitions == 1;
   }
 

@@ -23,7 +23,10 @@ World::Options second_site_options(const World& first) {
           .partitions = static_cast<uint16_t>(rng.chance(500) ? 1 : 4),
           .link = first.options().link,
           .disk_latency_us = first.options().disk_latency_us,
-          .coalesces_ticks = first.options().coalesces_ticks};
+          .coalesces_ticks = first.options().coalesces_ticks,
+          // A source with key groups gets a standby with other ones.
+          .key_layout =
+              KeyLayout::parse(first.options().key_layout.has_groups() ? "*3 *:" : "").value()};
 }
 
 }  // namespace

@@ -315,7 +315,8 @@ extern constexpr ScenarioRow kStandbyScenario = {
     .is_exclusive = true,
     .configure = &configure_two_sites<40>,
     .make = &make_scenario<StandbyScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .allows_key_groups = true};
 
 extern constexpr ScenarioRow kStandbyFailoversScenario = {
     .name = "standby-failovers",

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/topology/slot.h"
+#include "sim/cluster_looks.h"
 
 namespace quoris::sim {
 
@@ -98,7 +99,7 @@ Words TransactionScenario::make_keys(std::string_view group, size_t count) const
 }
 
 size_t TransactionScenario::partition_of(std::string_view key) const {
-  return raw(topology::partition_of(topology::slot_of(key), context().options.partitions));
+  return raw(final_partition_of(context().world, key));
 }
 
 bool TransactionScenario::spans_partitions(const Words& keys) const {

@@ -192,7 +192,7 @@ class RemoteValuesScenario final : public ClientScenario {
     const std::optional<size_t> primary = primary_of(key);
     if (!primary) return;
     store::Store& store = world().machine(*primary).node()->storage().store();
-    const DbIndex db{raw(newest_map(world())->partition_of(topology::slot_of(key)))};
+    const DbIndex db{raw(newest_map(world())->partition_of(final_slot_of(world(), key)))};
     const store::Entry* const entry = store.db(db).find(store.db(db).hashed(key));
     if (entry == nullptr) return;
     context().losses.note_damage();
@@ -262,7 +262,7 @@ class RemoteValuesScenario final : public ClientScenario {
   // --- nodes
 
   [[nodiscard]] size_t partition_of(std::string_view key) const {
-    return raw(topology::partition_of(topology::slot_of(key), context().options.partitions));
+    return raw(final_partition_of(context().world, key));
   }
 
   [[nodiscard]] uint64_t count_reruns() {
