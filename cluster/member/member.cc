@@ -231,10 +231,10 @@ void Member::report_conditions(std::vector<ReportedCondition> own) {
   control_->monitor().set_conditions(std::move(own));
 }
 
-uint64_t Member::split_shortage_of(NodeNumber peer) const {
+const topology::RoomReport* Member::room_of(NodeNumber member) const {
   const control::HealthReports& reports = control_->monitor().reports();
-  const auto report = reports.find(peer);
-  return report != reports.end() && report->second.room ? report->second.room->split_shortage : 0;
+  const auto report = reports.find(member);
+  return report != reports.end() && report->second.room ? &*report->second.room : nullptr;
 }
 
 std::optional<std::vector<ReportedCondition>> Member::conditions_of(NodeNumber peer) const {

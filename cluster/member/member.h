@@ -162,8 +162,8 @@ class Member final : public TurnHandler {
   void report_conditions(std::vector<ReportedCondition> own);
   // Returns another member's conditions, or nothing if it has not reported recently.
   [[nodiscard]] std::optional<std::vector<ReportedCondition>> conditions_of(NodeNumber peer) const;
-  // Returns the memory that another member lacks for a split, or 0 if that is unknown.
-  [[nodiscard]] uint64_t split_shortage_of(NodeNumber peer) const;
+  // Returns a member's last report of its room, or null. It is valid during this turn.
+  [[nodiscard]] const topology::RoomReport* room_of(NodeNumber member) const;
   [[nodiscard]] bool is_raft_disk_failing() const;
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;

@@ -68,6 +68,8 @@ struct Notification {
     dismissal = 90,
     // Asks the client master for the members' offsets. Needs Feature::offset_queries.
     offsets = 95,
+    // A query of CLUSTER PLAN SPLIT, which is in `subject`. Needs Feature::key_groups.
+    split_preview = 96,
   };
 
   Kind kind = Kind::message;

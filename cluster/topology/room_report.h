@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/fields.h"
@@ -37,6 +38,14 @@ struct SizedReplica {
   static constexpr FieldList<&SizedReplica::partition, &SizedReplica::size> kFields{};
 };
 
+// The unevictable size of the largest key group (group_fit.h).
+struct LargestGroup {
+  uint64_t rules = 0;  // a digest of those with which it was measured
+  uint64_t bytes = 0;
+
+  static constexpr FieldList<&LargestGroup::rules, &LargestGroup::bytes> kFields{};
+};
+
 struct RoomReport {
   uint64_t memory_limit = kUnlimitedRoom;  // of the data
   uint64_t disk_limit = kUnlimitedRoom;    // the space that the node has or uses
@@ -49,15 +58,16 @@ struct RoomReport {
   uint32_t partitions = 1;           // of the cluster, when the sizes were measured
   DataSize usual{};                  // the mean of the replicas that are not listed
   std::vector<SizedReplica> unusual{};
+  std::optional<LargestGroup> largest_group{};
 
   void set_sizes(std::vector<SizedReplica> replicas);
   [[nodiscard]] DataSize size_of(PartitionIndex partition) const;
 
-  static constexpr FieldList<&RoomReport::memory_limit, &RoomReport::disk_limit,
-                             &RoomReport::overhead, &RoomReport::stored,
-                             &RoomReport::split_shortage, &RoomReport::evicts,
-                             &RoomReport::has_stopped_replicas, &RoomReport::has_joined_recently,
-                             &RoomReport::partitions, &RoomReport::usual, &RoomReport::unusual>
+  static constexpr FieldList<
+      &RoomReport::memory_limit, &RoomReport::disk_limit, &RoomReport::overhead,
+      &RoomReport::stored, &RoomReport::split_shortage, &RoomReport::evicts,
+      &RoomReport::has_stopped_replicas, &RoomReport::has_joined_recently, &RoomReport::partitions,
+      &RoomReport::usual, &RoomReport::unusual, &RoomReport::largest_group>
       kFields{};
 };
 

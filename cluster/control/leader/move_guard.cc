@@ -8,6 +8,7 @@
 #include "cluster/control/leader/room_estimate.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/group_fit.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/split_policy.h"
 
@@ -67,9 +68,12 @@ bool MoveGuard::allows_split(const HealingFacts& facts) {
     if (room == nullptr || room->split_shortage == 0) continue;
     shortages[member.number] = {.resource = topology::kLacksMemory, .bytes = room->split_shortage};
   }
-  if (shortages.empty()) return true;
-  split_obstacle_ = "for the split, " + describe_shortages(facts.map, shortages);
-  return false;
+  const topology::GroupFit fit = topology::check_group_fit(
+      facts.map, [&facts](NodeNumber number) { return facts.view.look(number).room; });
+  const std::string lack =
+      shortages.empty() ? fit.obstacle : describe_shortages(facts.map, shortages);
+  if (!lack.empty()) split_obstacle_ = "for the split, " + lack;
+  return lack.empty() && fit.is_known;
 }
 
 const std::string& MoveGuard::obstacle() const {

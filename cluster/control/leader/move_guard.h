@@ -22,7 +22,8 @@ class MoveGuard {
   [[nodiscard]] std::vector<topology::MapChange> admit(const HealingFacts& facts,
                                                        std::vector<topology::PlaceStep>& batch);
 
-  // Returns false if a member lacks the memory for a split that is due or under way.
+  // Returns false if a member lacks the memory for a split that is due or under way, or may lack it
+  // for a key group.
   [[nodiscard]] bool allows_split(const HealingFacts& facts);
 
   // Why moves or the split wait, or an empty string.

@@ -330,6 +330,13 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "an undecided transaction has kept keys locked for more than 10 s",
      .remedy = "Make the primary of partition 0 reachable.",
      .alert_minutes = 1},
+    {.id = Condition::sequencer_busy,
+     .name = "sequencer-busy",
+     .severity = Severity::notice,
+     .scope = ConditionScope::cluster,
+     .cause = "over 200 requests a second cross slots, and all of them run on one node",
+     .remedy = "Give keys that are used together a hash tag, or move to a standby with the "
+               "`key-groups` that `CLUSTER PLAN SPLIT SAMPLE 10` proposes."},
     {.id = Condition::clients_paused,
      .name = "clients-paused",
      .severity = Severity::critical,

@@ -67,6 +67,7 @@ enum class Condition : uint8_t {
   clock_skew,
   mixed_versions,
   transaction_stuck,
+  sequencer_busy,
 
   clients_paused,
   writes_paused,

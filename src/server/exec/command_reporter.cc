@@ -85,6 +85,39 @@ void CommandReporter::report_key(std::string_view key, bool is_write, uint64_t n
   held_->add(note, key.size());
 }
 
+void CommandReporter::draw_request(const Caller& caller, const command::Command& command,
+                                   size_t arguments) {
+  if (caller.is_counted_elsewhere) return;
+  const bool is_candidate = command.has(command::runs_queue) || command.has(command::movablekeys) ||
+                            (command.first_key != command.last_key && arguments > 2);
+  report_effect([this, is_candidate] { key_sets_.count(is_candidate); }, 0);
+  if (!is_candidate || !key_sets_.draw()) return;
+  key_set_ = std::make_unique<KeySet>();
+  key_set_->is_splittable = command.spec->split == command::Split::by_key;
+}
+
+void CommandReporter::add_to_key_set(const Caller& caller, const command::Command& command,
+                                     std::span<const std::string_view> arguments) {
+  const command::Split split = command.spec->split;
+  if (split != command::Split::none && split != command::Split::by_key)
+    key_set_->is_unplaced = true;
+  if (key_set_->keys.size() == KeySet::kKeysMax) return;
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  if (keys->empty() && command.spec->group == command::CommandGroup::scripting && !caller.in_exec())
+    key_set_->is_unplaced = true;
+  for (const command::FoundKey& key :
+       std::span(*keys).first(std::min(keys->size(), KeySet::kKeysMax))) {
+    key_set_->add(arguments[key.position]);
+  }
+}
+
+void CommandReporter::report_key_set(const Caller& caller) {
+  const std::unique_ptr<KeySet> ended = std::move(key_set_);
+  if (caller.is_redirected) return;
+  report_effect([this, set = std::move(*ended)] { key_sets_.add(set); }, KeySet::kBytesMax);
+}
+
 void CommandReporter::report_to_logs(const FinishedCommand& command,
                                      const CommandLogs::Origin& origin) {
   if (held_ == nullptr) return runtime_.command_logs().note(runtime_.values(), command, origin);

@@ -1,4 +1,4 @@
-// CommandReporter: reports commands to the statistics, the command logs, the hot keys and MONITOR.
+// CommandReporter: reports commands to the statistics, the command logs, the samplers and MONITOR.
 //
 // While a run may still be undone, the reports go to a HeldStats instead. Otherwise holding costs
 // one comparison per report.
@@ -14,6 +14,7 @@
 #include "server/exec/held_stats.h"
 #include "server/runtime/command_logs.h"
 #include "server/runtime/runtime.h"
+#include "server/stats/key_set_sampler.h"
 
 namespace quoris::server {
 
@@ -72,12 +73,36 @@ class CommandReporter {
   void report_to_logs(const FinishedCommand& command, const CommandLogs::Origin& origin);
   void report_to_monitors(const Caller& caller, std::span<const std::string_view> arguments);
 
+  [[nodiscard]] KeySetSampler& key_sets() { return key_sets_; }
+
+  // These enclose a command or an EXEC, with all that it calls, for the sample of key sets.
+  void begin_request(const Caller& caller, const command::Command& command, size_t arguments) {
+    if (key_sets_.is_on()) [[unlikely]]
+      draw_request(caller, command, arguments);
+  }
+
+  void end_request(const Caller& caller) {
+    if (key_set_ != nullptr) [[unlikely]]
+      report_key_set(caller);
+  }
+
+  // Returns null unless the running request is sampled.
+  [[nodiscard]] KeySet* key_set() { return key_set_.get(); }
+
+  // REQUIRES: key_set().
+  void add_to_key_set(const Caller& caller, const command::Command& command,
+                      std::span<const std::string_view> arguments);
+
  private:
+  void draw_request(const Caller& caller, const command::Command& command, size_t arguments);
+  void report_key_set(const Caller& caller);
   void report_key(std::string_view key, bool is_write, uint64_t now_ms);
 
   Runtime& runtime_;
   Connections& connections_;
   HeldStats* held_ = nullptr;
+  std::unique_ptr<KeySet> key_set_;
+  KeySetSampler key_sets_;
 };
 
 }  // namespace quoris::server

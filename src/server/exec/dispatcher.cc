@@ -339,14 +339,18 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
     return refuse_for(caller, command, reply, errors::kCopyingSource);
   if (is_behind_demotion(runtime_, caller) && (flags & command::write) != 0) [[unlikely]]
     return refuse_for(caller, command, reply, errors::kReadOnlyReplica);
+  reporter_.begin_request(caller, command, arguments.size());
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
+  reporter_.end_request(caller);
   if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
 void Dispatcher::read_for(Caller& caller, const command::Command& command,
                           std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
                           PlannedKey key) {
+  reporter_.begin_request(caller, command, arguments.size());
   run_batch(caller, [&] { call(caller, command, arguments, key, reply); });
+  reporter_.end_request(caller);
 }
 
 void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const WatchedKeys& watched,
@@ -361,12 +365,16 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   if (is_behind_demotion(runtime_, caller) && (transaction.flags_of_all & command::write) != 0)
       [[unlikely]]
     return refuse(&exec, reply, errors::kReadOnlyReplica);
+  reporter_.begin_request(caller, exec, 0);
+  if (KeySet* const sampled = reporter_.key_set()) [[unlikely]]
+    watched.for_each([sampled](const WatchedKey& one) { sampled->add(one.key); });
   run_at_primary(caller, [&] {
     const uint64_t started = clock_ns_;
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
     reporter_.report_call({.command = exec.index, .nanoseconds = clock_ns_ - started});
     reporter_.report_latency(exec.index, clock_ns_ - started);
   });
+  reporter_.end_request(caller);
   if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
@@ -598,6 +606,8 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   if (spec.handler != nullptr) {
     if (runtime_.hot_keys().is_due()) [[unlikely]]
       reporter_.report_keys(command, arguments, clock_ns_ / kNsPerMs);
+    if (reporter_.key_set() != nullptr) [[unlikely]]
+      reporter_.add_to_key_set(caller, command, arguments);
     if (spec.has(command::blocking) && session != nullptr && !caller.in_exec()) {
       KeepingBlocker blocker(exec_, *session, command, arguments);
       run_data(caller, command, arguments, key, reply, &blocker);

@@ -23,6 +23,7 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   if (notification.kind == Kind::client_action) return answer_client_action(node_, notification);
   if (notification.kind == Kind::dismissal) return master_handover_.answer(notification);
   if (notification.kind == Kind::offsets) return master_offsets_.answer(notification);
+  if (notification.kind == Kind::split_preview) return split_preview_.answer(notification);
   if (notification.kind == Kind::link_hold) return node_.replicaof.on_hold();
   if (notification.kind == Kind::link_status) return node_.replicaof.on_report(notification.text);
   monitor_.on_line(notification);

@@ -12,6 +12,8 @@
 #include "server/admin/sentinel/master_switches.h"
 #include "server/admin/sentinel/member_offsets.h"
 #include "server/admin/sentinel/sentinel_port.h"
+#include "server/admin/split/split_preview.h"
+#include "server/admin/split/split_watch.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -28,7 +30,9 @@ class ClusterAdmin final : public ClusterObserver {
         sentinel_port_(node),
         monitor_(node, cluster),
         pause_(node, cluster),
-        keyspace_(node) {}
+        keyspace_(node),
+        split_preview_(node),
+        split_watch_(node) {}
 
   [[nodiscard]] Explainer& explainer() { return explainer_; }
 
@@ -47,6 +51,10 @@ class ClusterAdmin final : public ClusterObserver {
   [[nodiscard]] ClusterPause& pause() { return pause_; }
 
   [[nodiscard]] ClusterKeyspace& keyspace() { return keyspace_; }
+
+  [[nodiscard]] SplitPreview& split_preview() { return split_preview_; }
+
+  [[nodiscard]] SplitWatch& split_watch() { return split_watch_; }
 
   void on_cluster_wide(const member::Notification& notification) override;
 
@@ -76,6 +84,8 @@ class ClusterAdmin final : public ClusterObserver {
   ClusterMonitor monitor_;
   ClusterPause pause_;
   ClusterKeyspace keyspace_;
+  SplitPreview split_preview_;
+  SplitWatch split_watch_;
 };
 
 }  // namespace quoris::server

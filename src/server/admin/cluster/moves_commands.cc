@@ -20,9 +20,11 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_commands.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/cluster/node_table.h"
+#include "server/admin/cluster_wide/members.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
@@ -46,6 +48,10 @@ constexpr std::string_view kBadRack =
     "ERR a rack name may contain only letters, digits, '.', '_' and '-'";
 constexpr std::string_view kBadName =
     "ERR a node name may contain only letters, digits, '.', '_' and '-', and can't be only digits";
+constexpr std::string_view kMayNotSample =
+    "NOPERM SAMPLE shows key names, so the user must be allowed to run HOTKEYS and read all keys";
+constexpr std::string_view kCannotSample =
+    "ERR SAMPLE is not possible in MULTI, in a script, or before the node serves data";
 
 std::string not_planned(std::string_view word) {
   return fmt::format(
@@ -66,8 +72,9 @@ void plan_help(resp::ReplyWriter& reply) {
       "    The node fails permanently and is removed.",
       "REPLICATION-FACTOR <replicas>",
       "    The number of replicas of each key changes.",
-      "SPLIT",
-      "    The cluster's one partition splits, as by CLUSTER SPLIT.",
+      "SPLIT [SAMPLE <seconds>]",
+      "    The cluster's one partition splits, as by CLUSTER SPLIT. Samples the traffic (default:",
+      "    2 seconds), shows how much of it would cross slots, and proposes key-groups.",
       "WEIGHT <node> <weight>",
       "    The node's relative share of the data changes.",
       "Changes can be combined: CLUSTER PLAN JOIN node4 WEIGHT node4 2",
@@ -93,6 +100,11 @@ class Supposition {
     map_.version = version;
     return std::move(map_);
   }
+
+  // These describe the argument SPLIT, once read() has returned.
+  [[nodiscard]] bool names_split() const { return names_split_; }
+
+  [[nodiscard]] std::optional<int64_t> sample_seconds() const { return sample_seconds_; }
 
  private:
   // The functions below that return a string return an error, or an empty string on success.
@@ -131,6 +143,17 @@ class Supposition {
   }
 
   [[nodiscard]] std::string split() {
+    names_split_ = true;
+    if (next_ < words_.size() && is(words_[next_], "SAMPLE")) {
+      if (++next_ == words_.size()) return std::string(errors::kSyntax);
+      constexpr int64_t kMost = SplitPreview::kSecondsMax;
+      const auto seconds =
+          command::integer_argument(words_[next_++], 0, kMost, errors::not_between(0, kMost));
+      if (!seconds) return seconds.error();
+      sample_seconds_ = *seconds;
+      // A sharded cluster's traffic shows which groups its successor needs.
+      if (map_.partitions.size() > 1) return {};
+    }
     const std::string obstacle = topology::split_obstacle(map_, false);
     if (!obstacle.empty()) return errors::change_refused(obstacle);
     topology::divide_partition(map_);
@@ -207,7 +230,26 @@ class Supposition {
   ClusterMap map_;
   std::span<const std::string_view> words_;
   size_t next_ = 0;
+  bool names_split_ = false;
+  std::optional<int64_t> sample_seconds_;
 };
+
+// Without SAMPLE, a client that can't get the traffic's fields gets the others.
+void reply_to_dry_run(NodeContext& context, const Supposition& supposition, ClusterMap map,
+                      PlanStatus shown) {
+  const std::optional<int64_t> seconds = supposition.sample_seconds();
+  if (!supposition.names_split() || seconds == 0) return write_plan(context.reply(), map, shown);
+  const std::string_view refusal = !SplitPreview::is_permitted(context) ? kMayNotSample
+                                   : !may_await_members(context)        ? kCannotSample
+                                                                        : "";
+  if (!refusal.empty())
+    return seconds ? context.reply().error(refusal) : write_plan(context.reply(), map, shown);
+  context.node().cluster_admin->split_preview().start(
+      context, seconds.value_or(SplitPreview::kSecondsDefault),
+      [after = std::move(map), plan = std::move(shown)](Fields& fields) {
+        write_plan(fields, after, plan);
+      });
+}
 
 }  // namespace
 
@@ -221,7 +263,8 @@ void handle_cluster_plan(NodeContext& context) {
   const ClusterView view = cluster->view();
   PlanStatus shown = present_plan(context.node(), view);
   if (context.count() == 2) return write_plan(context.reply(), view.map(), shown);
-  const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
+  Supposition supposition(view.map(), context.arguments().subspan(2));
+  auto supposed = supposition.read();
   if (!supposed) return context.reply().error(supposed.error());
   for (size_t i = 0; i < supposed->members.size(); ++i) {
     if (view.map().find(supposed->members[i].number) != nullptr) continue;
@@ -235,7 +278,7 @@ void handle_cluster_plan(NodeContext& context) {
     shown.split = {.state = "due", .detail = "this change splits the data, which can't be undone"};
     shown.plan.awaits_split = true;
   }
-  write_plan(context.reply(), *supposed, shown);
+  reply_to_dry_run(context, supposition, std::move(*supposed), std::move(shown));
 }
 
 void handle_cluster_cancel(NodeContext& context) {

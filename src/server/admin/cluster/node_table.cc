@@ -220,9 +220,14 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
 }
 
 void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatus& shown) {
+  Fields fields(reply);
+  write_plan(fields, map, shown);
+}
+
+void write_plan(Fields& fields, const ClusterMap& map, const PlanStatus& shown) {
   const topology::Plan& plan = shown.plan;
   const PlanState state = plan_state(map, shown);
-  Fields fields(reply);
+  resp::ReplyWriter& reply = fields.reply();
   fields.text("state", state.is_settled ? "settled" : "unsettled");
   fields.number("partitions", map.partitions.size());
   fields.number(Aliased{"replication-factor", "copies-of-each"}, map.replication_in_force);

@@ -22,6 +22,8 @@
 
 namespace quoris::server {
 
+class Fields;
+
 // Returns the NODES table, ordered by node number. While rebalancing runs or is paused, a column
 // shows how many replicas have moved to each node, or off a leaving one. `moves` must match the
 // view's map. `effects` comes from effects_of_failures() and is shown if any failure has an effect.
@@ -63,8 +65,9 @@ struct PlanState {
 
 [[nodiscard]] PlanState plan_state(const topology::ClusterMap& map, const PlanStatus& shown);
 
-// Writes the reply of CLUSTER PLAN: running and pending moves, time left, and missing replicas.
+// Writes the fields of CLUSTER PLAN: running and pending moves, time left, and missing replicas.
 // REQUIRES: the map is founded.
+void write_plan(Fields& fields, const topology::ClusterMap& map, const PlanStatus& shown);
 void write_plan(resp::ReplyWriter& reply, const topology::ClusterMap& map, const PlanStatus& shown);
 
 // Writes the reply of RING KEY: the key's slot, partition and nodes. REQUIRES: the map is founded.

@@ -68,6 +68,8 @@ class Fields {
     reply_.bulk(name);
   }
 
+  [[nodiscard]] resp::ReplyWriter& reply() { return reply_; }
+
  private:
   resp::ReplyWriter& reply_;
   resp::ReplyWriter::Deferred deferred_;

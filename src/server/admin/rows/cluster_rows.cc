@@ -164,6 +164,14 @@ constexpr auto kRackChange = std::to_array<Argument>({
     {.name = "rack"},
 });
 
+constexpr auto kSplitChange = std::to_array<Argument>({
+    word("split", "SPLIT"),
+    {.name = "seconds",
+     .type = ArgumentType::integer,
+     .token = "SAMPLE",
+     .flags = Argument::optional},
+});
+
 constexpr auto kPlanChanges = std::to_array<Argument>({
     {.name = "join", .type = ArgumentType::block, .arguments = kJoinChange},
     {.name = "leave", .type = ArgumentType::block, .arguments = kLeaveChange},
@@ -171,6 +179,7 @@ constexpr auto kPlanChanges = std::to_array<Argument>({
     {.name = "weight", .type = ArgumentType::block, .arguments = kWeightChange},
     {.name = "rack", .type = ArgumentType::block, .arguments = kRackChange},
     {.name = "factor", .type = ArgumentType::integer, .token = "REPLICATION-FACTOR"},
+    {.name = "split", .type = ArgumentType::block, .arguments = kSplitChange},
 });
 
 constexpr auto kPlanArguments =

@@ -6,6 +6,7 @@
 #include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/node_conditions.h"
 
@@ -32,6 +33,7 @@ std::vector<ReportedCondition> conditions_for_peers(const RaisedConditions& foun
 void ConditionReporter::tick(Modules& node, uint64_t now_ns) {
   if (node.runtime.cluster() == nullptr) return;
   node.runtime.edge().run_unmetered([&] { refill_.tick(node, now_ns / kNsPerMs); });
+  node.cluster_admin->split_watch().tick(now_ns / kNsPerMs);
   const RaisedConditions found = node_conditions(node);
   node.runtime.cluster()->report_conditions(conditions_for_peers(found));
 

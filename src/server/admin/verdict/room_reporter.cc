@@ -10,6 +10,7 @@
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/losses.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/verdict.h"
 #include "server/runtime/runtime.h"
@@ -66,6 +67,7 @@ void RoomReporter::tick(Modules& node) {
         now_ns + kRecentJoinNs + healing_delay_us(map, topology::kHealAfterSetting) * kNsPerUs;
   }
   room.has_joined_recently = now_ns < recent_until_ns_;
+  room.largest_group = node.cluster_admin->split_watch().largest_group();
   cluster->report_room(std::move(room));
 }
 

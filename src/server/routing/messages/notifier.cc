@@ -89,6 +89,7 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::link_hold:
     case Notification::Kind::dismissal:
     case Notification::Kind::offsets:
+    case Notification::Kind::split_preview:
       observer.on_cluster_wide(notification);
       break;
     case Notification::Kind::disk_level:
