@@ -38,9 +38,9 @@ def stage_of(mode, function):
     return next((stage for stage, names in STAGES.items() if re.search(names, function)), OTHER)
 
 
-def profile(meter, rounds):
-    """Runs the meter (scale.py) so many times. Returns each stage's share of the CPU time."""
-    threads = ",".join(str(server.pid) for server in meter.deployment.servers)
+def profile(servers, run):
+    """Returns each stage's share of the servers' CPU time during `run()`."""
+    threads = ",".join(str(server.pid) for server in servers)
     with tempfile.TemporaryDirectory(prefix="quoris-stages-") as folder:
         data = f"{folder}/perf.data"
         # perf starts the shell once it is sampling, and stops when the shell's input is closed.
@@ -48,8 +48,7 @@ def profile(meter, rounds):
                                threads, "-o", data, "--", "sh", "-c", "echo; cat"],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
             assert perf.stdout.readline(), "perf can't sample the servers"
-            for _ in range(rounds):
-                meter()
+            run()
             perf.communicate()
         report = subprocess.run(["perf", "report", "-i", data, "--stdio", "-q", "-F", "sample,sym"],
                                 capture_output=True, text=True, check=True).stdout

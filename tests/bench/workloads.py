@@ -24,7 +24,7 @@ from load import VALUE, key_name, row
 from cost import (add_beside_option, choices_of, in_turn, main, positive, print_head,
                   start_cluster)
 from replicated import Rounds
-from scale import AOF, KEYS, SETUPS, Deployment, call, commands_of, encoded, fill, start
+from scale import AOF, KEYS, Deployment, call, commands_of, encoded, fill, start_replicated_valkey
 from support import node_packages, peers
 from transactions import checked, measure_bullmq, series_of
 
@@ -69,7 +69,7 @@ Result = collections.namedtuple("Result", "cpu_us")
 
 
 def start_valkey(stack):
-    deployment = start(stack, peers.newest("valkey").path, SETUPS["valkey-3"])
+    deployment = start_replicated_valkey(stack, peers.newest("valkey").path)
     for server in deployment.servers:
         call(server, "CONFIG", "SET", "save", "", "auto-aof-rewrite-percentage", "0")
     return deployment
