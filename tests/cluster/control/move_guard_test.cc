@@ -1,5 +1,7 @@
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/group_fit.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
@@ -214,6 +216,37 @@ TEST_CASE("move guard: a split waits for memory, and outlasts a death", "[contro
   REQUIRE(cluster.vacated(3));
   cluster.start(3);
   cluster.run(3);
+  CHECK(is_splitting(cluster.map));
+}
+
+TEST_CASE("move guard: a split waits until each key group is known to fit every node",
+          "[control]") {
+  fails_with("split: a key group may overfill a node");
+  Healing cluster("aaa");
+  for (const auto& [name, value] : topology::growable_settings(16))
+    cluster.map.put_setting(name, value);
+  cluster.map.put_setting(std::string(topology::kKeyGroupsSetting), "bull:*:");
+  fill_nodes(cluster, kStored, 2 * kMb);
+  cluster.rooms[4].memory_limit = kMb / 2;
+  const auto report = [&cluster](uint64_t rules, uint64_t bytes) {
+    for (auto& [number, room] : cluster.rooms) room.largest_group = {{rules, bytes}};
+    cluster.run(3);
+  };
+  const uint64_t rules = topology::group_rules_digest(cluster.map);
+  cluster.add();
+  report(rules + 1, 0);
+  CHECK_FALSE(is_splitting(cluster.map));
+  CHECK(cluster.obstacle().empty());
+  report(rules, 450'001);
+  REQUIRE_FALSE(is_splitting(cluster.map));
+  CHECK(cluster.obstacle() ==
+        "for the split, a key group of 450001 bytes would overfill node4, which has room for "
+        "450000; CLUSTER PLAN SPLIT names the group");
+  SECTION("the group shrinks") { report(rules, 450'000); }
+  SECTION("the keys can be evicted") {
+    cluster.sizes.assign(1, kCached);
+    cluster.run(3);
+  }
   CHECK(is_splitting(cluster.map));
 }
 
