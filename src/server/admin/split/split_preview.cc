@@ -27,16 +27,6 @@
 #include "server/stats/text_table.h"
 
 namespace quoris::server {
-namespace {
-
-constexpr std::string_view kTooManyPreviews =
-    "ERR too many CLUSTER PLAN SPLIT commands are sampling at this node";
-
-constexpr size_t kShownGroupsMax = 5;
-// A node scans some millions of keys in this time, and extrapolates if it has more.
-constexpr uint64_t kPreviewCensusUs = 5 * kUsPerSecond;
-// A busy node takes longer than usual to send a sample.
-constexpr uint64_t kPreviewAnswerUs = 3 * kUsPerSecond;
 
 struct PreviewQuery {
   // The values are sent between nodes: append only.
@@ -62,6 +52,17 @@ struct PreviewAnswer {
                              &PreviewAnswer::sample, &PreviewAnswer::groups>
       kFields{};
 };
+
+namespace {
+
+constexpr std::string_view kTooManyPreviews =
+    "ERR too many CLUSTER PLAN SPLIT commands are sampling at this node";
+
+constexpr size_t kShownGroupsMax = 5;
+// A node scans some millions of keys in this time, and extrapolates if it has more.
+constexpr uint64_t kPreviewCensusUs = 5 * kUsPerSecond;
+// A busy node takes longer than usual to send a sample.
+constexpr uint64_t kPreviewAnswerUs = 3 * kUsPerSecond;
 
 std::string share_text(double share) { return fmt::format("{:.1f}%", 100 * share); }
 
@@ -198,13 +199,13 @@ bool SplitPreview::is_permitted(NodeContext& context) {
 }
 
 void SplitPreview::start(NodeContext& context, int64_t seconds, WritePlan write_plan) {
-  auto* const free = std::ranges::find_if(runs_, &std::weak_ptr<Run>::expired);
-  if (free == runs_.end()) return context.reply().error(kTooManyPreviews);
+  auto* const unused = std::ranges::find_if(runs_, &std::weak_ptr<Run>::expired);
+  if (unused == runs_.end()) return context.reply().error(kTooManyPreviews);
   const uint64_t reader = uint64_t{raw(node_.runtime.cluster()->number())} << 32 | ++started_;
   const auto run = std::make_shared<Run>(
       node_, context.session().id(),
       PreviewQuery{.reader = reader, .seconds = static_cast<uint64_t>(seconds)});
-  *free = run;
+  *unused = run;
   node_.connections.clients().block(
       context.session(), 0,
       [run, plan = std::move(write_plan)](resp::ReplyWriter& reply, UnblockReason reason) {
