@@ -54,28 +54,21 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::message:
     case Notification::Kind::shard_message:
     case Notification::Kind::messages_lost:
-      on_pubsub_notification(exec.pubsub(), notification);
-      break;
+      return on_pubsub_notification(exec.pubsub(), notification);
     case Notification::Kind::filled:
-      shared.router().waits().wake(filled_database(notification), notification.subject);
-      break;
+      return shared.router().waits().wake(filled_database(notification), notification.subject);
     case Notification::Kind::turn_report:
     case Notification::Kind::turn_offer:
-      shared.router().waits().receive(notification);
-      break;
+      return shared.router().waits().receive(notification);
     case Notification::Kind::search_job:
-      shared.search_service().receive(notification);
-      break;
+      return shared.search_service().receive(notification);
     case Notification::Kind::question:
     case Notification::Kind::question_in_database:
-      observer.on_explain(notification);
-      break;
+      return observer.on_explain(notification);
     case Notification::Kind::report:
-      shared.node_queries().on_answer(notification);
-      break;
+      return shared.node_queries().on_answer(notification);
     case Notification::Kind::hot_keys:
-      observer.on_hot_keys(notification);
-      break;
+      return observer.on_hot_keys(notification);
     case Notification::Kind::backlog_read:
     case Notification::Kind::barrier:
     case Notification::Kind::disk_query:
@@ -90,36 +83,28 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::dismissal:
     case Notification::Kind::offsets:
     case Notification::Kind::split_preview:
-      observer.on_cluster_wide(notification);
-      break;
+      return observer.on_cluster_wide(notification);
     case Notification::Kind::disk_level:
-      on_disk_notification(storage, observer, notification);
-      break;
+      return on_disk_notification(storage, observer, notification);
     case Notification::Kind::fsync:
-      answer_fsync(runtime, storage, shared, notification);
-      break;
+      return answer_fsync(runtime, storage, shared, notification);
     case Notification::Kind::kill_reruns:
-      answer_kill_reruns(runtime, shared, notification);
-      break;
+      return answer_kill_reruns(runtime, shared, notification);
     case Notification::Kind::subscriptions:
     case Notification::Kind::subscriptions_sync:
-      shared.subscribers().receive(notification);
-      break;
+      return shared.subscribers().receive(notification);
     case Notification::Kind::filter_lease:
-      shared.message_filter().receive(notification);
-      break;
+      return shared.message_filter().receive(notification);
     case Notification::Kind::scripts:
     case Notification::Kind::scripts_sync:
-      shared.scripts().receive(notification);
-      break;
+      return shared.scripts().receive(notification);
     case Notification::Kind::ordered_message:
     case Notification::Kind::message_clock:
     case Notification::Kind::messages_skipped:
     case Notification::Kind::message_tally:
       break;  // Replication has handled them
     case Notification::Kind::traced:
-      shared.tracer().on_report(notification.text);
-      break;
+      return shared.tracer().on_report(notification.text);
   }
 }
 
