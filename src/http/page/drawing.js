@@ -74,7 +74,7 @@ const PRIMARY_WIDTH = 26;
 const COPY_WIDTH = 9;
 const GAP = 2.5;
 const BANDS_MAX = 5;
-const LETTER_WIDTH = 6.5;
+const LETTER_WIDTH = 6;
 
 /** The node's name along its part of the outer band, or nothing if the name doesn't fit. */
 function ringLabel(node, index, from, to) {
