@@ -33,8 +33,8 @@ Store growable_store() {
   return made;
 }
 
-PartitionIndex home_of(std::string_view key) {
-  return key_slot::partition_of(key_slot::slot_of(key), raw(kCapacity));
+PartitionIndex home_of(std::string_view key, const KeyLayout& keys = {}) {
+  return key_slot::partition_of(keys.slot_of(key), raw(kCapacity));
 }
 
 // Recounts each keyspace's totals, and checks that every key is found in its partition.
@@ -48,7 +48,7 @@ void check_partitions(Store& split) {
     int64_t expiring = 0;
     __extension__ __int128 expiry_sum_ms = 0;
     keyspace.for_each([&](Entry& entry) {
-      if (home_of(entry.key()) != kLayout.partition_of(db) ||
+      if (home_of(entry.key(), split.key_layout()) != kLayout.partition_of(db) ||
           keyspace.find(keyspace.hashed(entry.key())) != &entry) {
         FAIL(entry.key() << " is misplaced");
       }
@@ -103,7 +103,8 @@ class Node : Relocator {
 
   // Runs a command in the partition of its first argument.
   std::string run(const testing::Words& words) {
-    bench.db = DbIndex{bench.store.has_split() ? raw(home_of(words[1])) : uint16_t{0}};
+    const PartitionIndex home = home_of(words[1], bench.store.key_layout());
+    bench.db = DbIndex{bench.store.has_split() ? raw(home) : uint16_t{0}};
     return bench.run(words);
   }
 
@@ -128,9 +129,9 @@ class Node : Relocator {
     return true;
   }
 
-  void split() {
+  void split(const KeyLayout& keys = {}) {
     const store::Mutation mutation =
-        store::split_mutation(kCapacity, {}, bench.store.versions().next(bench.now_ms));
+        store::split_mutation(kCapacity, keys, bench.store.versions().next(bench.now_ms));
     REQUIRE(store::apply(bench.store, mutation));
     log.emit(mutation);
   }
@@ -193,6 +194,7 @@ struct Snapshot {
       if (i == end) replay.end_of_snapshot();
       if (replay.replay(node.log.open_batch()[i]) == damage) FAIL("the log is damaged");
     }
+    REQUIRE(recovered.key_layout() == node.bench.store.key_layout());
     check_partitions(recovered);
     for (const DbIndex db : node.bench.store.created()) {
       REQUIRE(recovered.db(db).digest() == node.bench.store.db(db).digest());
@@ -272,14 +274,30 @@ TEST_CASE("split: a store recovers from a snapshot before it or after it", "[com
     Node node(seed);
     for (int round = 0; round < 20; ++round) node.run_round();
     Snapshot before(node, [&] { node.run_round(); });
-    node.split();
+    node.split(KeyLayout::parse(seed % 2 == 0 ? "*1 k" : "").value());
     int next = 0;
     Snapshot after(node, [&] { node.run({"APPEND", "key " + std::to_string(next++), "later"}); });
     Store recovered = growable_store();
     after.check_recovery(node, recovered);
     recovered.reset();
+    CHECK_FALSE(recovered.key_layout().has_groups());
     before.check_recovery(node, recovered);
   }
+}
+
+TEST_CASE("split: the mutation's key groups count, whatever was prepared", "[command]") {
+  fails_with("store: prepared tables outlive their key groups");
+  const KeyLayout keys = KeyLayout::parse("*1").value();
+  Node node(1);
+  for (int round = 0; round < 20; ++round) node.run_round();
+  REQUIRE(node.bench.store.prepare_split(KeyLayout::parse("*2").value(), SIZE_MAX));
+  CHECK(node.bench.store.format() < store::DataFormat::key_groups);
+  node.split(keys);
+  CHECK(node.bench.store.key_layout() == keys);
+  CHECK(node.bench.store.format() == store::DataFormat::key_groups);
+  check_partitions(node.bench.store);
+  CHECK(store::apply(node.bench.store, store::split_mutation(kCapacity, keys, {})));
+  CHECK_FALSE(store::apply(node.bench.store, store::split_mutation(kCapacity, {}, {})));
 }
 
 TEST_CASE("split: a key that is in its partition already wins", "[command]") {
@@ -306,6 +324,12 @@ TEST_CASE("split: a mutation that doesn't fit the store is refused", "[command]"
           *target, store::split_mutation(static_cast<PartitionCapacity>(capacity), {}, {})));
       CHECK_FALSE(target->has_split());
     }
+  }
+  store::Mutation grouped = store::split_mutation(kCapacity, {}, {});
+  grouped.kind = store::MutationKind::grouped_split;
+  for (const std::string_view text : {"", "a*"}) {
+    grouped.value = text;
+    CHECK_FALSE(store::apply(growable, grouped));
   }
 }
 

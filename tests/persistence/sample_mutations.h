@@ -71,6 +71,7 @@ inline std::vector<Mutation> sample_mutations() {
        .key = "k",
        .value = "k"});
   add({.kind = MutationKind::split, .count = 512, .key = {}, .value = {}});
+  add({.kind = MutationKind::grouped_split, .count = 512, .key = {}, .value = "a:*: b,c"});
   add({.kind = MutationKind::append, .key = "a", .value = "first"});
   add({.kind = MutationKind::set_range,
        .base_version = Version{1},

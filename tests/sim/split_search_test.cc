@@ -38,4 +38,26 @@ TEST_CASE("split search: a cluster splits under load, by command and by a join",
   CHECK(report.reached.contains("split: the map splits"));
 }
 
+TEST_CASE("split search: some sharded runs have key groups", "[sim]") {
+  const SimOptions open = parse_sim_options({}).value();
+  std::map<SplitMode, size_t> seeds;
+  for (uint64_t seed = 1; seed <= 600; ++seed) {
+    const SimOptions drawn = draw_options(open, seed);
+    if (!drawn.key_layout.has_groups()) continue;
+    ++seeds[drawn.split];
+    REQUIRE(drawn.upgrade_from == nullptr);
+  }
+  CHECK(seeds[SplitMode::no] > 10);
+  CHECK(seeds[SplitMode::command] + seeds[SplitMode::automatic] > 10);
+  CHECK_FALSE(parse_sim_options(Arguments{"--key-groups", "yes", "--upgrade-from", "0.5.0"}));
+}
+
+TEST_CASE("split search: a key outside its group's partition is noticed", "[sim]") {
+  check_fails_only_with({{"data: transactions and hints ignore key groups"}},
+                        options_of({"--shared", "--key-groups", "yes", "--split", "command",
+                                    "--faults", "none", "--partitions", "4", "--clients", "1",
+                                    "--time", "10s", "--scenario", "transaction-transfers"}),
+                        {});
+}
+
 }  // namespace quoris::sim::split_search_test

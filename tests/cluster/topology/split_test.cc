@@ -7,6 +7,7 @@
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
@@ -45,6 +46,10 @@ struct Growable : TestCluster {
   void reach(SplitPhase wanted) {
     must(begin());
     while (phase() != wanted) must(confirmation());
+  }
+
+  void upgrade() {
+    for (Member& member : map.members) member.program = "0.6.0";
   }
 
   void set(std::string_view name, const char* value) {
@@ -88,6 +93,10 @@ TEST_CASE("split: a disturbance ends the attempt, and its late changes are refus
   SECTION("a timeout") { cluster.must(AbortSplit{.since = attempt.since}); }
   SECTION("a new primary") { cluster.must(cluster.transfer_to(node(3))); }
   SECTION("a restart") { cluster.restart(node(2)); }
+  SECTION("other key groups") {
+    cluster.upgrade();
+    cluster.set(kKeyGroupsSetting, "a");
+  }
   SECTION("a full sync") {
     cluster.set(kSourceSetting, "host 6379 1 1 9 9 1");
     cluster.set(kSourceLoadingSetting, "9 0");
@@ -98,6 +107,40 @@ TEST_CASE("split: a disturbance ends the attempt, and its late changes are refus
   cluster.reach(attempt.phase);
   CHECK_FALSE(cluster.propose(late));
   CHECK_FALSE(cluster.propose(AbortSplit{.since = attempt.since}));
+}
+
+TEST_CASE("split: it fixes the key groups", "[topology]") {
+  fails_with("topology: key groups change after the split");
+  const auto groups = [](std::optional<std::string> text) {
+    return SetSetting{.name = std::string(kKeyGroupsSetting), .value = std::move(text)};
+  };
+  Growable cluster;
+  cluster.upgrade();
+  for (const char* text : {"a*", "a  b"}) CHECK_FALSE(cluster.propose(groups(text)));
+  cluster.must(groups("a b"));
+  CHECK_FALSE(key_layout_in(cluster.map).has_groups());
+  cluster.reach(SplitPhase::sealed);
+  cluster.must(groups("a b"));
+  cluster.must(cluster.confirmation());
+  CHECK(key_layout_in(cluster.map).text() == "a b");
+  CHECK_FALSE(cluster.propose(groups("a")));
+  CHECK_FALSE(cluster.propose(groups(std::nullopt)));
+  CHECK(cluster.propose(groups("a b")));
+}
+
+TEST_CASE("split: key groups exclude older releases and clients of slots", "[topology]") {
+  Growable cluster;
+  CHECK_THAT(std::string(key_groups_obstacle(cluster.map, "a")), Catch::Contains("release 0.6.0"));
+  cluster.set(kKeyGroupsSetting, "a");
+  CHECK_THAT(split_obstacle(cluster.map, false), Catch::Contains("release without key groups"));
+  cluster.upgrade();
+  CHECK(split_obstacle(cluster.map, false).empty());
+  SECTION("the mode") { cluster.must(announce_slots_mode(node(2), true)); }
+  SECTION("a port") { cluster.must(announce_slots_ports(node(2), {.master = 6479})); }
+  CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("which key-groups excludes"));
+  CHECK_FALSE(cluster.propose(cluster.begin()));
+  CHECK_FALSE(key_groups_obstacle(cluster.map, "b").empty());
+  CHECK(key_groups_obstacle(cluster.map, "").empty());
 }
 
 TEST_CASE("split: no node is admitted and no move begins during an attempt", "[topology]") {

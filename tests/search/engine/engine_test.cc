@@ -55,7 +55,7 @@ class Member final : public EngineOwner {
   }
 
   void run(const std::vector<std::string>& words) {
-    bench.db = static_cast<DbIndex>(keys.partition_of(key_slot::slot_of(words.at(1))));
+    bench.db = static_cast<DbIndex>(keys.partition_of_key(words.at(1)));
     REQUIRE_FALSE(bench.run(words).starts_with('-'));
   }
 
@@ -65,8 +65,8 @@ class Member final : public EngineOwner {
     }
   }
 
-  void split() {
-    REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, {}, store::kNoVersion)));
+  void split(const KeyLayout& layout = {}) {
+    REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, layout, store::kNoVersion)));
   }
 
   // Both return the steps that they took.
@@ -122,6 +122,27 @@ TEST_CASE("engine: a split rebuilds nothing, and later writes are indexed", "[se
   CHECK_FALSE(member.engine.has_work());
   member.fill(50, 150);
   CHECK(member.difference().empty());
+}
+
+TEST_CASE("engine: a split by key groups gives the documents new slots", "[search]") {
+  fails_with("search: documents keep their slots at a grouped split");
+  const KeyLayout layout = KeyLayout::parse("d:*1 d:").value();
+  Member member;
+  member.define();
+  member.fill(0, 100);
+  member.finish();
+  member.split(layout);
+  member.engine.refresh();
+  CHECK_FALSE(member.engine.has_work());
+  member.fill(90, 150);
+  CHECK(member.difference().empty());
+  const DocumentTable& documents = member.status().index->documents();
+  for (size_t i = 0; i < member.keys.partitions(); ++i) {
+    CHECK(documents.totals(member.keys.first_slot(i), member.keys.first_slot(i + 1)).documents ==
+          member.keys.keyspace(i).size());
+  }
+  for (const char* key : {"d:7", "d:21", "d:120"})
+    CHECK(documents.find(key)->slot() == layout.slot_of(key));
 }
 
 TEST_CASE("engine: a build continues across a split", "[search]") {

@@ -10,6 +10,7 @@
 #include "base/field_codec.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/split.h"
+#include "cluster/topology/split_changes.h"
 #include "cluster/topology/split_policy.h"
 #include "server/admin/declared/configured_users.h"
 #include "server/admin/declared/declaration.h"
@@ -233,6 +234,21 @@ TEST_CASE("declared: no split begins against a pending declaration", "[server]")
   cluster.start(4, {});
   CHECK_FALSE(awaits_declaration(cluster.map, *cluster.map.find(fourth)));
   CHECK(is_split_imminent(cluster.map));
+}
+
+TEST_CASE("declared: key groups are adopted until the split", "[server]") {
+  DeclaringCluster cluster(Flags{{"key-groups", ""}});
+  cluster.config_set("key-groups", "");
+  CHECK(cluster.map.find_setting("key-groups") == nullptr);  // so older releases can still join
+  cluster.start(1, {{"key-groups", "a:*:  b,c"}});
+  CHECK_THAT(declaration_against_split(cluster.map, false), Catch::Contains("node1"));
+  cluster.roll({{"key-groups", "a:*: b,c"}});
+  CHECK(cluster.value("key-groups") == "a:*: b,c");
+  CHECK(declaration_against_split(cluster.map, false).empty());
+  divide_partition(cluster.map);
+  cluster.roll({{"key-groups", "d"}});
+  CHECK(cluster.value("key-groups") == "a:*: b,c");
+  CHECK(cluster.condition() == "pending");
 }
 
 TEST_CASE("declared: both passwords work until all members have the new one", "[server]") {
