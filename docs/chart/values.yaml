@@ -158,4 +158,10 @@ recovery:
   allowMissingPartitions: false # accepts the loss of the partitions that the pod lacks
 
 # Further settings of docs/settings.md, such as `maxmemory-policy: allkeys-lru`.
+# Before you enable `sharding`, name the keys that your job queue uses together; the split fixes
+# these groups. Join several lines with spaces. They exclude `slotsPort`. See docs/sharding.md.
+#   key-groups: "bull:*:" # BullMQ
+#   key-groups: "queue,schedule,retry,dead,stat:" # Sidekiq
+#   key-groups: "celery-task-meta-*- celery-taskset-meta-*- celery,unacked,_kombu." # Celery
+#   key-groups: "rq:" # RQ
 settings: {}
