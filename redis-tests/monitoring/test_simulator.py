@@ -109,7 +109,8 @@ class Scenarios(unittest.TestCase):
 
 class Search(unittest.TestCase):
     def test_it_sums_every_excuse_and_lists_the_marks_that_it_missed(self) -> None:
-        options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none")
+        options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none",
+                   "--coalesce-ticks", "no")
         with tempfile.TemporaryDirectory() as failures:
             output = subprocess.check_output(
                 [os.path.join(ROOT, "scripts/search"), "--binary", QUORIS, "--minutes", "0.01",
