@@ -17,10 +17,11 @@ void add_awaited_consent(const topology::ClusterMap& map, Verdict& verdict) {
     if (!is_removed(map, member) || successor_of(map, member) == nullptr) continue;
     const std::optional<std::string> cost = data_at_risk(map, {}, member.number);
     if (!cost) continue;
-    return verdict.add(Condition::keys_unavailable,
-                       fmt::format("nodes came back empty, so {}: start one with its old disk, or "
-                                   "accept the loss with CLUSTER REMOVE {} FORCE",
-                                   *cost, member.name));
+    verdict.add(Condition::keys_unavailable,
+                fmt::format("nodes came back empty, so {}: start one with its old disk, or "
+                            "accept the loss with CLUSTER REMOVE {} FORCE",
+                            *cost, member.name));
+    return;
   }
 }
 
