@@ -220,6 +220,7 @@ void Replication::start(RecoveredReplicas found, const persistence::DataDirector
   }
   replicator_->set_memory_limits(memory_limits_);
   has_events_ = true;
+  due_ticks_ = 1;
   tick();
 }
 
@@ -309,7 +310,6 @@ void Replication::tick() {
   const bool is_heard = is_electing || parts_.member.has_lease() || parts_.member.is_held_back();
   if (is_heard || leased_us_ == 0) leased_us_ = now_us;
   is_silent_ = now_us > leased_us_ + timing().cut_off_after_us && !awaits_election(now_us);
-  due_ticks_ = is_idle_ ? kTicksBetweenScans : 1;
   has_ticked_ = true;
   routes_->tick(now_us);
   message_order_->keep_members(parts_.member.map(), now_us);
@@ -318,16 +318,24 @@ void Replication::tick() {
   });
   topology::keep_members(malformed_from_, parts_.member.map());
   message_order_->drop_incomplete(now_us);
-  // A node whose lease is about to end ticks at the full rate, so it is cut off just as soon.
-  is_idle_ = parts_.env.timers.coalesces_ticks() && ++quiet_ticks_ > ticks_in(kIdleAfterUs) &&
-             lease_until_us() > now_us + 2 * timing().tick_us * kTicksBetweenScans;
+  is_idle_ = parts_.env.timers.coalesces_ticks() && ++quiet_ticks_ > ticks_in(kIdleAfterUs);
   schedule_tick();
 }
 
 void Replication::schedule_tick() {
-  const uint64_t period_us = timing().tick_us * (is_idle_ ? kTicksBetweenScans : 1);
-  tick_timer_ =
-      parts_.env.timers.schedule(tick_delay_us(parts_.env, period_us), [this] { tick(); });
+  const uint64_t tick_us = timing().tick_us;
+  uint64_t delay_us = tick_delay_us(parts_.env, tick_us);
+  if (is_idle_) {
+    const uint64_t idle_us = tick_delay_us(parts_.env, tick_us * kTicksBetweenScans);
+    // A node whose lease could end meanwhile keeps the full rate, so it is cut off just as soon.
+    if (lease_until_us() > clock_us() + idle_us) delay_us = idle_us;
+  }
+  const auto ticks =
+      static_cast<uint32_t>(std::max<uint64_t>((delay_us + tick_us / 2) / tick_us, 1));
+  tick_timer_ = parts_.env.timers.schedule(delay_us, [this, ticks] {
+    due_ticks_ = ticks;
+    tick();
+  });
 }
 
 void Replication::note_activity() {

@@ -1,6 +1,6 @@
 // How often an idle node works: docs/internals/architecture.md, "Idle nodes".
 #include <catch2/catch.hpp>
-#include <set>
+#include <utility>
 
 #include "cluster/member/member.h"
 #include "server/node/node.h"
@@ -11,16 +11,21 @@ namespace quoris::sim::stories::idle_nodes_test {
 namespace {
 
 constexpr uint64_t kUntilIdleMs = 3'000;
+// Simulated work takes time, so the turns of one wake-up can be some milliseconds apart.
+constexpr uint64_t kPauseMs = 10;
 
-// Runs the cluster, and returns in how many of these periods of 5 ms the node had a turn.
+// Runs the cluster, and returns how often the node had a turn after a pause.
 size_t wake_ups(ScriptedCluster& cluster, Role role, uint64_t ms) {
   const uint64_t& turns = cluster.world().machine(role).node()->modules().runtime.stats().turns;
-  std::set<uint64_t> seen = {turns};
-  for (uint64_t passed = 0; passed < ms; passed += 5) {
-    cluster.run(5);
-    seen.insert(turns);
+  size_t count = 0;
+  uint64_t paused_ms = kPauseMs;
+  for (uint64_t passed = 0; passed < ms; ++passed) {
+    const uint64_t before = turns;
+    cluster.run(1);
+    ++paused_ms;
+    if (turns > before && std::exchange(paused_ms, 0) > kPauseMs) ++count;
   }
-  return seen.size() - 1;
+  return count;
 }
 
 TEST_CASE("idle nodes: a coalesced tick falls on a multiple, at least half a period away",
