@@ -14,7 +14,8 @@ ALLOWED_SKIPS = {
     "this machine has no address but the loopback": ("test_settings.*",),
     "needs * open files, *": ("test_hostile.*",),
     # Only `scripts/test --full` installs these, and its slow tests may not skip them.
-    "sidekiq is not installed": ("test_jobs_defaults.EachLibrary.*sidekiq*",),
+    "sidekiq is not installed": ("test_jobs_defaults.EachLibrary.*sidekiq*",
+                                 "test_jobs_groups.*sidekiq*"),
     "php-redis, * are not all installed": ("test_jobs_defaults.EachLibrary.*laravel*",),
     # A bug in Debian 13's libraries.
     "this Laravel cannot flush a cache tag *": ("test_web.*.test_cache_of_laravel_by_phpredis",),

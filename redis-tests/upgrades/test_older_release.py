@@ -438,6 +438,20 @@ class From050(AnyRelease, MovingTest, Ends):
 class UnsplitFrom050(Unsplit, MovingTest, Ends):
     VERSION = "0.5.0"
 
+    def test_key_groups_need_the_last_upgrade(self):
+        group = ("CONFIG", "SET", "key-groups", "job:*:")
+        cluster = self.older_cluster(3)
+        first = cluster.nodes[0]
+        self.restart_as(cluster, first, QUORIS)
+        self.assertIn("release 0.6.0", first.reply(*group))
+        for node in cluster.nodes[1:]:
+            self.restart_as(cluster, node, QUORIS)
+        cluster.wait(lambda: "OK" in first.reply(*group), "all upgrades are known", KNOWN_S)
+        newcomer = cluster.add()
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "support key groups" in newcomer.output(), "it is refused", JOIN_S)
+
 
 class Release040:
     """It lacks data formats 11 and 12."""

@@ -151,6 +151,12 @@ class StoredData(ClusterTest):
     def test_members_of_format_9_after_a_split_that_one_has_missed(self):
         self.check_shared("format9-split", range(16)).wait_settled(2 * JOIN_S)
 
+    def test_members_of_format_13_after_a_split_that_one_has_missed(self):
+        cluster = self.check_shared("format13-split", range(16))
+        for node in cluster.nodes:
+            self.assertEqual(node.ask("CLUSTER", "KEYSLOT", "key:35"),
+                             node.ask("CLUSTER", "KEYSLOT", "{key:2}"))
+
     def test_a_node_alone_of_format_10(self):
         folder, wanted = self.unpacked("format10-alone")
         server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes")

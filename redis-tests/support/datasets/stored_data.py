@@ -10,7 +10,8 @@ log has rename mutations, `json` that of a node with JSON documents and Bloom fi
 `installation` that of a member that was killed while it installed a resync from a file,
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
 `journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
-whose log has move_key mutations, `indexes` that of a node with search indexes.
+whose log has move_key mutations, `indexes` that of a node with search indexes, `groups` those of a
+cluster that has split by key groups.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
@@ -267,10 +268,10 @@ def split_without_one(nodes):
         node.call("FAULT", "CLEAR")
 
 
-def make_growable(program, name, splits=False):
+def make_growable(program, name, splits=False, arguments=()):
     """After a split, one node has it in a snapshot, one in its log, and one not at all."""
     cluster.QUORIS = program
-    nodes = cluster.Cluster("--appendfsync", "always")
+    nodes = cluster.Cluster("--appendfsync", "always", *arguments)
     try:
         nodes.start(MEMBERS)
         nodes.wait_takes_streams()
@@ -413,7 +414,9 @@ MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_tran
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
           "journal": make_journal, "journals": make_journals, "key_moves": make_key_moves,
-          "indexes": make_indexes, "split": functools.partial(make_growable, splits=True)}
+          "indexes": make_indexes, "split": functools.partial(make_growable, splits=True),
+          "groups": functools.partial(make_growable, splits=True,
+                                      arguments=("--key-groups", "key:2,key:3 key:*1"))}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
