@@ -30,8 +30,8 @@ from load import VALUE, in_tens, row
 from cost import BinaryCluster, choices_of, positive, print_head
 from saturation import Client, Rig, SlowClock
 from scale import AOF, SLOTS, ZIPF_EXPONENT, call, start_valkey_cluster
-from support import node_packages, peers
-from support.harness import QUORIS, Server
+from support import harness, node_packages, peers
+from support.harness import Server
 import stages
 
 CLIENTS_PER_NODE = 64
@@ -287,6 +287,7 @@ def print_table(title, options, figures, text_of):
 
 
 def main(options):
+    harness.QUORIS = options.binary  # the harness checks that it exists
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     print(f"{options.binary} beside {peers.newest('valkey')}; medians of {options.rounds} rounds.")
@@ -319,7 +320,7 @@ def main(options):
 def parse_options():
     parser = argparse.ArgumentParser(prog="scripts/bench sharding", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", type=os.path.abspath, default=QUORIS, metavar="PROGRAM",
+    parser.add_argument("--binary", type=os.path.abspath, default=harness.QUORIS, metavar="PROGRAM",
                         help="the Quoris to measure (the release build)")
     parser.add_argument("--setups", type=choices_of(SETUPS), default=",".join(SETUPS),
                         help="the columns (%(default)s)")
