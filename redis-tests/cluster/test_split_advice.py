@@ -142,7 +142,7 @@ class Notice(ClusterTest):
 
         def requests(number):
             jobs = [["MSET", f"job:{number}:{each}:state", 1, f"job:{number}:{each}:owner", 1]
-                    for each in range(50)]
+                    for each in range(200)]
             return [*jobs, *[["MSET", f"user:{number}:name", 1, f"user:{number}:mail", 1]] * 20]
 
         with traffic(busy, requests):

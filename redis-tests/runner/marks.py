@@ -49,6 +49,7 @@ MARKS = {
         "test_script_libraries.ScriptTime.*",
         "test_server.*",
         "test_slots_port.UnderLoad.*",
+        "test_split_advice.Notice.*",
         "test_tool_matrix.*",
         "test_two_sites.*",
         # They keep every core busy and have fixed deadlines.

@@ -100,6 +100,11 @@ TEST_CASE("split advice: strays change nothing, and configured rules stay", "[se
     return bullmq(id, i);
   };
   CHECK(proposal(with_strays) == "bull:*:");
+  CHECK(proposal([&with_strays](const std::string& id, size_t i) {
+          Keys keys = with_strays(id, i);
+          for (std::string& key : keys) key.insert(0, "app:");
+          return keys;
+        }) == "app:bull:*:");
   CHECK(proposal(bullmq, "rq:") == "bull:*: rq:");
   CHECK(proposal(bullmq, "bull:") == "bull:");
   std::string full = "p0";

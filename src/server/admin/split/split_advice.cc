@@ -16,7 +16,7 @@ namespace {
 using KeySets = std::span<const KeySet* const>;
 
 constexpr size_t kStemBytesMax = 32;
-// Each rule that is tried costs two passes over the sample.
+// Each rule that is tried costs three passes over the sample.
 constexpr size_t kTriedRulesMax = 12;
 
 // --- the parts of a key --------------------------------------------------------------------------
@@ -260,31 +260,37 @@ std::vector<const KeySet*> SplitAdvice::curable(const KeyLayout& layout) const {
 }
 
 KeyLayout SplitAdvice::propose(const KeyLayout& configured) const {
-  std::vector<std::string> added;
+  std::vector<std::string> kept{configured.text()};
   KeyLayout best = configured;
   std::vector<const KeySet*> crossing = curable(best);
-  // Keeps `rules` if they are valid, and at least `gain` fewer requests cross.
+  // Adopts `rules` if they are valid, and at least `gain` fewer requests cross.
   const auto attempt = [&](std::vector<std::string> rules, size_t gain) {
-    auto layout = KeyLayout::parse(join_strings(rules, " ") + " " + configured.text());
-    if (!layout) return;
+    auto layout = KeyLayout::parse(join_strings(rules, " "));
+    if (!layout) return false;
     std::vector<const KeySet*> left = curable(*layout);
-    if (left.size() + gain > crossing.size()) return;
-    added = std::move(rules);
+    if (left.size() + gain > crossing.size()) return false;
+    kept = std::move(rules);
     best = std::move(*layout);
     crossing = std::move(left);
+    return true;
   };
+  // A rule in front may merge existing groups, which a few strays between them don't justify.
+  const size_t large_gain = std::max(kEvidenceMin, curable(KeyLayout()).size() / 10);
   for (const auto find_rules : {&entity_rules, &joined_rules}) {
     std::vector<std::string> found = find_rules(crossing);
     found.resize(std::min(found.size(), kTriedRulesMax));
-    for (std::string& rule : found) {
-      std::vector<std::string> rules = added;
-      rules.insert(rules.begin(), std::move(rule));
+    for (const std::string& rule : found) {
+      std::vector<std::string> rules = kept;
+      rules.insert(rules.begin(), rule);
+      if (attempt(rules, large_gain)) continue;
+      std::rotate(rules.begin(), rules.begin() + 1, rules.end());
       attempt(std::move(rules), kEvidenceMin);
     }
   }
-  // A later rule may have made an earlier one needless.
-  for (size_t i = added.size(); i-- > 1;) {
-    std::vector<std::string> rules = added;
+  // A rule in front may have made others needless.
+  for (size_t i = kept.size(); i-- > 1;) {
+    if (kept[i] == configured.text()) continue;
+    std::vector<std::string> rules = kept;
     rules.erase(rules.begin() + static_cast<ptrdiff_t>(i));
     attempt(std::move(rules), 0);
   }

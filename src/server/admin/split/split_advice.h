@@ -44,7 +44,7 @@ class SplitAdvice {
   // Returns the prefixes of those requests' keys, the commonest first.
   [[nodiscard]] std::vector<Prefix> crossing_prefixes(const KeyLayout& layout) const;
 
-  // Returns the rules of `configured`, behind any new ones that make fewer requests cross.
+  // Returns the rules of `configured`, with any new ones that make fewer requests cross.
   [[nodiscard]] KeyLayout propose(const KeyLayout& configured) const;
 
  private:

@@ -31,10 +31,8 @@ constexpr uint64_t kSequencerRateMs = 4'000;
 // The readers of CLUSTER PLAN SPLIT have a node's number in their high bits.
 constexpr uint64_t kSequencerReader = 0;
 
-// Returns the detail of `sequencer-busy`, or nothing if hardly any sampled request crosses slots.
 std::string describe_busy_sequencer(uint64_t per_second, const SplitAdvice& advice,
                                     const KeyLayout& layout) {
-  if (advice.crossing_share(layout) == 0) return {};
   std::string text = fmt::format("the sequencer runs {} transactions a second", per_second);
   std::vector<std::string> prefixes;
   for (const SplitAdvice::Prefix& prefix : advice.crossing_prefixes(layout)) {
@@ -85,8 +83,11 @@ void SplitWatch::watch_sequencer(uint64_t now_ms) {
   if (sampler.is_open(kSequencerReader)) {
     const SplitAdvice advice({sampler.close(kSequencerReader)});
     const KeyLayout layout = topology::key_layout_in(node_.runtime.cluster()->map());
-    conditions.set(Condition::sequencer_busy,
-                   describe_busy_sequencer(transactions_per_second_, advice, layout));
+    // A second without a crossing request proves nothing: only a low rate ends the condition.
+    if (advice.crossing_share(layout) > 0) {
+      conditions.raise(Condition::sequencer_busy,
+                       describe_busy_sequencer(transactions_per_second_, advice, layout));
+    }
   }
   if (now_ms < counted_ms_ + kSequencerRateMs) return;
   const uint64_t total = node_.runtime.replication()->transaction_stats().requests;
