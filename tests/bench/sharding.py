@@ -35,7 +35,6 @@ from support.harness import Server
 import stages
 
 CLIENTS_PER_NODE = 64
-WARM_UP_UNITS, UNITS = 2, 8  # per client
 KEYS, QUEUES = 30_000, 200
 SETTLE_S = 240
 GROUPED = {"key-groups": "bull:*: user:*:", "atomic-multi-key-commands": "never"}
@@ -164,15 +163,16 @@ def pipelined_sets(_name):
     yield [["SET", key(draw.randrange(KEYS)), VALUE] for _ in range(16)]
 
 
-Workload = collections.namedtuple("Workload", "label work is_for_valkey", defaults=[True])
+# `units`: of each client in a measurement. A quarter as many warm the servers up.
+Workload = collections.namedtuple("Workload", "label work units is_for_valkey", defaults=[8, True])
 WORKLOADS = {
-    "bullmq": Workload(f"BullMQ's scripts, {QUEUES} queues", bullmq),
+    "bullmq": Workload(f"BullMQ's scripts, {QUEUES} queues", bullmq, 4),
     "scripts": Workload("small job scripts", job_script),
     "multi": Workload("MULTI on one user's keys", user_multi),
     "cache": Workload("a cache with MGET and MSET", cache),
     "get": Workload("90% GET", sessions),
     "set": Workload("SET at `-P 16`", pipelined_sets),
-    "one-queue": Workload("BullMQ's scripts, one queue", functools.partial(bullmq, queues=1)),
+    "one-queue": Workload("BullMQ's scripts, one queue", functools.partial(bullmq, queues=1), 4),
     "unrelated": Workload("MULTI on unrelated keys", unrelated_multi, is_for_valkey=False),
 }
 
@@ -262,28 +262,39 @@ class Subject:
     def measure(self, workload):
         """Returns the CPU microseconds of each node per unit. Small clusters do more units."""
         work = functools.partial(workload.work, self.name)
-        self.rig.measure(work, WARM_UP_UNITS)
-        return self.rig.measure(work, UNITS * (2 if len(self.rig.servers) <= 3 else 1))
+        self.rig.measure(work, workload.units // 4)
+        return self.rig.measure(work, workload.units * (2 if len(self.rig.servers) <= 3 else 1))
 
 
 # --- tables -------------------------------------------------------------------------------------
 
-Figure = collections.namedtuple("Figure", "multiple total_us busiest_us")
+Figure = collections.namedtuple("Figure", "total_us busiest_us")
 
 
-def compare(subject, unsplit, workload, rounds):
-    figures = []
-    for _ in range(rounds):
-        unit_us, costs_us = max(unsplit.measure(workload)), subject.measure(workload)
-        figures.append((unit_us / max(costs_us), sum(costs_us), max(costs_us)))
-    return Figure(*map(statistics.median, zip(*figures)))
+def measure_setup(setup, options, profiles):
+    """Returns a Figure for each workload that it can run, and adds to `profiles` if asked to."""
+    figures = {}
+    with contextlib.ExitStack() as stack:
+        subject = Subject(stack, options.binary, setup)
+        for workload in options.workloads:
+            if setup.server == "valkey" and not workload.is_for_valkey:
+                continue
+            rounds = [subject.measure(workload) for _ in range(options.rounds)]
+            figure = Figure(*(statistics.median(map(of, rounds)) for of in (sum, max)))
+            figures[workload], label = figure, f"{setup.label}: {workload.label}"
+            print(f"{label}: {figure.busiest_us:.1f} us", file=sys.stderr, flush=True)
+            if options.stages and setup.server == "quoris":
+                shares = stages.profile(subject.rig.servers,
+                                        functools.partial(subject.measure, workload))
+                profiles[label] = {stage: part * figure.total_us for stage, part in shares.items()}
+    return figures
 
 
-def print_table(title, options, figures, text_of):
-    print_head(title, "workload", *(setup.label for setup in options.setups))
-    for workload in options.workloads:
-        cells = (figures.get((setup.label, workload)) for setup in options.setups)
-        row(workload.label, *(text_of(cell) if cell else "refused" for cell in cells))
+def print_table(title, workloads, columns, text_of):
+    print_head(title, "workload", *columns)
+    for workload in workloads:
+        row(workload.label, *(text_of(workload, column[workload]) if workload in column
+                              else "refused" for column in columns.values()))
 
 
 def main(options):
@@ -291,28 +302,14 @@ def main(options):
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     print(f"{options.binary} beside {peers.newest('valkey')}; medians of {options.rounds} rounds.")
-    figures, profiles = {}, {}
-    with contextlib.ExitStack() as outer:
-        unsplit = Subject(outer, options.binary, UNSPLIT)
-        for setup in options.setups:
-            with contextlib.ExitStack() as stack:
-                subject = Subject(stack, options.binary, setup)
-                for workload in options.workloads:
-                    if setup.server == "valkey" and not workload.is_for_valkey:
-                        continue
-                    label = f"{setup.label}: {workload.label}"
-                    figure = compare(subject, unsplit, workload, options.rounds)
-                    figures[setup.label, workload] = figure
-                    print(f"{label}: {figure.multiple:.2f}", file=sys.stderr, flush=True)
-                    if options.stages and setup.server == "quoris":
-                        shares = stages.profile(subject.rig.servers,
-                                                functools.partial(subject.measure, workload))
-                        profiles[label] = {stage: share * figure.total_us
-                                           for stage, share in shares.items()}
-    print_table(f"Multiples of {UNSPLIT.label}:", options, figures,
-                lambda figure: f"{figure.multiple:.2f}")
+    profiles = {}
+    unsplit = measure_setup(UNSPLIT, options, profiles)
+    columns = {setup.label: measure_setup(setup, options, profiles) for setup in options.setups}
+    print_table(f"Multiples of {UNSPLIT.label}:", options.workloads, columns,
+                lambda workload, own: f"{unsplit[workload].busiest_us / own.busiest_us:.2f}")
     print_table("CPU microseconds per request, pipeline or job, of all nodes / the busiest:",
-                options, figures, lambda figure: f"{figure.total_us:.0f} / {figure.busiest_us:.1f}")
+                options.workloads, {UNSPLIT.label: unsplit, **columns},
+                lambda _, own: f"{own.total_us:.0f} / {own.busiest_us:.1f}")
     if profiles:
         stages.print_table(profiles)
 

@@ -118,8 +118,10 @@ std::vector<std::string> entity_rules(KeySets sets) {
     const auto recurs = [needed](const auto& name) { return name.second >= needed; };
     if (!rule.empty() && std::ranges::any_of(evidence.names, recurs)) rules.push_back(rule);
   }
+  // A further `*` must cover about a tenth more requests, since it also takes unrelated keys.
   std::ranges::stable_sort(rules, std::greater(), [&found](const std::string& rule) {
-    return std::pair(found.at(rule).requests, -std::ranges::count(rule, '*'));
+    return static_cast<double>(found.at(rule).requests) /
+           static_cast<double>(10 + std::ranges::count(rule, '*'));
   });
   return rules;
 }
