@@ -12,10 +12,12 @@
 namespace quoris::server {
 namespace {
 
-// Returns the statistics of the commands that the console polls. HTTP logs in with HELLO.
+// Returns the statistics of the commands that the console polls. HTTP logs in with HELLO, and
+// followers acknowledge with REPLCONF, which is no client's request either.
 std::vector<const CommandStats*> polling_stats(Runtime& runtime) {
   std::vector<const CommandStats*> found;
-  for (const char* const name : {"STATUS", "HOTKEYS", "EXPLAIN", "HELLO", "FT._LIST", "FT.INFO"}) {
+  for (const char* const name :
+       {"STATUS", "HOTKEYS", "EXPLAIN", "HELLO", "FT._LIST", "FT.INFO", "REPLCONF"}) {
     if (const command::Command* const command = runtime.commands().find_original(name))
       found.push_back(&runtime.stats().commands[command->stats_index]);
   }

@@ -94,11 +94,8 @@ std::string outlook_of_dead(const member::ClusterView& view, size_t index, const
   if (member.departs) {
     const size_t left = partitions_to_move(shown);
     if (left == 0) return {};
-    return fmt::format("The cluster is rebuilding the replicas of {} on other nodes: {} to go{}.",
-                       member.name, counted(left, "partition"),
-                       shown.moves.seconds_left == 0
-                           ? ""
-                           : ", for " + rough_duration(shown.moves.seconds_left * kUsPerSecond));
+    return fmt::format("The cluster is rebuilding the replicas of {} on other nodes: {} to go.",
+                       member.name, counted(left, "partition"));
   }
   uint64_t delay_us = healing_delay_us(map, topology::kHealAfterSetting);
   const auto replaces = [&map](const topology::Member& other) {
