@@ -84,7 +84,7 @@ class FormerStandalone(ClusterTest):
         self.assertEqual(data_files(node.data), before)
         self.run_standalone(node, ("FUNCTION", "DELETE", "huge"))
         node.begin()
-        cluster.wait(lambda: "one" in (node.ask("FUNCTION", "LIST") or [[]])[0], "the rest", FORM_S)
+        cluster.wait(lambda: "'one'" in str(node.ask("FUNCTION", "LIST")), "the rest", FORM_S)
 
     def test_an_empty_standby_is_refused(self):
         cluster = self.cluster()

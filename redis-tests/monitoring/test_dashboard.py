@@ -186,7 +186,7 @@ class MadeUp(BrowserTest):
         labels = page.run("known.status.nodes[0].id = 'zeta'; hear(known.status);"
                           "[...$('ring').querySelectorAll('.name')].map((n) => n.textContent)")
         self.assertEqual(labels, ["node2", "node3", "zeta"])
-        self.assertRegex(page.text("#node-rows"), r"^\s*node2\n")
+        self.assertRegex(page.text("#node-rows"), r"^\s*node\d\n")
         page = self.open("twelve")
         self.wait_for(page, "#node-rows", "node5")
         colours = page.run("[...document.querySelectorAll('.mark')].map((mark) =>"

@@ -252,6 +252,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: reads get -MASTERDOWN until the link to the source is up. Repair the link, or set `replica-serve-stale-data yes`.
+      - alert: QuorisSlotsWithKeyGroups
+        expr: >-
+          quoris_condition{name="slots-with-key-groups"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a node serves clients by slot, but the cluster has key groups. Restart the node without slots ports and without `cluster-client-mode slots`.
       - alert: QuorisCertificateExpired
         expr: >-
           quoris_condition{name="certificate-expired"}
@@ -332,7 +340,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A member is down, stale or suspect. Start or replace the node, or let a spare take over after `heal-after`. If it is stale, check its clock and its disk.
+            A member is down, stale or suspect. Start the node, or add a new one to replace it. If it is stale, check its clock and its disk.
       - alert: QuorisMemberDegraded
         expr: >-
           max by (job) (quoris_condition{name="member-degraded"})
@@ -515,7 +523,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A declared setting is not in effect yet. Declare the same value on all nodes, or set it by command.
+            A configured setting is not in effect yet. Configure the same value on all nodes, or set it by command.
       - alert: QuorisUserUndeclared
         expr: >-
           max by (job) (quoris_condition{name="user-undeclared"})
