@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/planted.h"
+#include "cluster/control/leader/room_estimate.h"
 #include "cluster/control/leader/voters.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/closed_members.h"
@@ -168,7 +169,10 @@ class Decider {
     const size_t allowed = planning.rate.allowed(rate, limits_.now_us);
     if (allowed == 0 && planning.waited == map_.version) return false;
     if (rate != 0) at_once = std::min(at_once, topology::moves_under_way(map_) + allowed);
-    topology::Plan plan = topology::make_plan(map_, at_once);
+    const size_t room = at_once - std::min(at_once, topology::moves_under_way(map_));
+    // The guard drops the moves of unmeasured partitions, so they must not take up the whole batch.
+    const size_t extra = room > 0 && at_once != topology::kAllAtOnce ? unmeasured_partitions() : 0;
+    topology::Plan plan = topology::make_plan(map_, at_once + extra);
     if (!plan.moves.empty()) planning.next_us = limits_.now_us + limits_.between_plans_us;
     // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
@@ -176,6 +180,7 @@ class Decider {
     if (healer.expects_replacement(healing_facts())) plan.moves.clear();
     orders_.changes = guard.admit(healing_facts(), plan.moves);
     if (!orders_.changes.empty()) return true;
+    if (extra > 0 && plan.moves.size() > room) plan.moves.resize(room);
     planning.rate.take(plan.moves.size(), rate, limits_.now_us);
     orders_.changes = topology::changes_of(plan);
     if (plan.moves.size() < wanted) return !orders_.changes.empty();
@@ -280,6 +285,12 @@ class Decider {
       return holding.replica == 0 || (has_loaded(seen) && seen.keys == uint64_t{0});
     });
     return is_empty ? topology::kAllAtOnce : limits_.moves_at_once;
+  }
+
+  [[nodiscard]] size_t unmeasured_partitions() const {
+    if (QUORIS_PLANTED("healing: a partition of unknown size holds up other moves")) return 0;
+    return static_cast<size_t>(std::ranges::count_if(
+        map_.partitions, [this](const auto& one) { return is_unmeasured(map_, one); }));
   }
 
   void look_at_self(const Member& member) {

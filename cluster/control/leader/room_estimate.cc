@@ -68,7 +68,8 @@ std::vector<bool> partitions_after(const topology::ClusterMap& map,
   return planned;
 }
 
-// No replica can report the partition's size, so it counts as empty until one returns.
+}  // namespace
+
 bool is_unmeasured(const topology::ClusterMap& map, const topology::Partition& partition) {
   const auto is_down = [&map](NodeNumber node) {
     return map.find(node)->state == topology::MemberState::down;
@@ -76,8 +77,6 @@ bool is_unmeasured(const topology::ClusterMap& map, const topology::Partition& p
   return std::ranges::all_of(partition.replicas, is_down) && !must_move(map, partition) &&
          !QUORIS_PLANTED("healing: a partition of unknown size moves");
 }
-
-}  // namespace
 
 std::string describe_shortages(const topology::ClusterMap& map, const RoomShortages& shortages) {
   constexpr size_t kNamedMax = 3;

@@ -23,6 +23,10 @@ struct RoomShortage {
 
 using RoomShortages = std::map<NodeNumber, RoomShortage>;
 
+// Returns true if no replica can report the partition's size, so that its move has to wait.
+[[nodiscard]] bool is_unmeasured(const topology::ClusterMap& map,
+                                 const topology::Partition& partition);
+
 // Names the first few members, and what they lack.
 [[nodiscard]] std::string describe_shortages(const topology::ClusterMap& map,
                                              const RoomShortages& shortages);

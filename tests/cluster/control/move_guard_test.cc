@@ -196,6 +196,29 @@ TEST_CASE("move guard: a partition whose replicas are all down doesn't count as 
   CHECK_FALSE(cluster.map.partitions[index].is_moving());
 }
 
+TEST_CASE("move guard: other moves pass a partition whose replicas are all down", "[control]") {
+  fails_with("healing: a partition of unknown size holds up other moves");
+  Healing cluster("aaaaaaa", 16);
+  cluster.set(topology::kMoveRateSetting, "1");
+  const auto is_elsewhere = [](const topology::Partition& one) {
+    return !topology::contains(one.replicas, node(1));
+  };
+  const std::vector<NodeNumber> lost =
+      std::ranges::find_if(cluster.map.partitions, is_elsewhere)->replicas;
+  for (const NodeNumber one : lost) cluster.kill(raw(one));
+  cluster.run(1);
+  cluster.must(topology::SetDeparting{
+      .member = {.number = lost[0], .boot = BootNumber{1}, .version = cluster.map.version}});
+  const auto waits = [&lost](const topology::Partition& one) {
+    return topology::contains(one.settled(), lost[0]) && one.replicas != lost;
+  };
+  cluster.run(1);
+  const auto waiting = std::ranges::count_if(cluster.map.partitions, waits);
+  CHECK(waiting > 0);
+  cluster.run(20);
+  CHECK(std::ranges::count_if(cluster.map.partitions, waits) == 0);
+}
+
 TEST_CASE("move guard: a split waits for memory, and outlasts a death", "[control]") {
   fails_with("split: it begins without memory");
   fails_with("split: a death cancels it for good");
