@@ -73,12 +73,12 @@ class Setting(GroupsTest):
         first.call("CONFIG", "SET", "key-groups", OTHER_GROUPS)
         second.call("CONFIG", "SET", "key-groups", GROUPS)
         self.assertEqual(second.ask("EXPLAIN", "job:7:id")["group"], "job:7:")
-        self.assertLess(data_format(first), 13)
+        cluster.wait(lambda: all(data_format(node) == 13 for node in cluster.nodes),
+                     "older releases are locked out before the split", JOIN_S)
         self.split(cluster)
         for node in cluster.nodes:
             self.check_grouped(node)
             self.check_keys(cluster, node)
-            self.assertEqual(data_format(node), 13)
         self.assertEqual(first.ask("RING", "KEY", "retry")["group"], "queue")
         self.assertNotIn("group", first.ask("EXPLAIN", "job:{7}:id"))
         for value in (OTHER_GROUPS, ""):

@@ -58,6 +58,10 @@ void SplitProgress::follow_map() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   map_version_ = map.version;
   check_key_groups(map);
+  // An older release would split without the groups, and this one could not replay that split.
+  if (map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
+    storage_.store().need_format(store::DataFormat::key_groups);
+  }
   if (topology::key_groups_of(map) != planned_.text()) {
     planned_ = topology::planned_key_layout(map);
     is_prepared_ = false;

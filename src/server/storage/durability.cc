@@ -674,6 +674,8 @@ void Durability::mark_clean(Position end) {
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   if (ticks_making_room_ > 0) --ticks_making_room_;
+  // Key groups raise the format without a write.
+  if (log_ && storage_.store().has_needed(store::DataFormat::key_groups)) note_format();
   update_gate();
   space_->tick();
   look_after_waiting();
