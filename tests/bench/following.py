@@ -16,7 +16,7 @@ from load import row
 from cost import Series, in_turn, print_head
 from distance import FAR_HOST, distance
 from replicated import PATIENCE_S, Rounds
-from scale import Deployment, fill
+from deployments import Deployment, fill
 from support.following import catch_up, follow, full_syncs, wait_for_link
 from support.harness import QUORIS, wait_until
 from transactions import checked

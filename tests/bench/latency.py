@@ -19,7 +19,7 @@ import time
 from load import VALUE, cpu_ns, row
 from cost import add_beside_option, in_turn, main, print_head
 from replicated import Rounds
-from scale import call, encoded
+from deployments import call, encoded
 from support import harness, peers
 from transactions import checked, series_of
 from workloads import options_parser, start_quoris, start_valkey

@@ -26,7 +26,7 @@ import unittest
 from load import row
 from cost import print_head
 from replicated import PATIENCE_S
-from scale import AOF, call
+from deployments import AOF, call
 from support import namespaces, peers
 from support.applications import queue_load
 from support.cluster import Cluster

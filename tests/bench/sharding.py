@@ -29,7 +29,7 @@ import sys
 from load import VALUE, in_tens, row
 from cost import BinaryCluster, choices_of, positive, print_head
 from saturation import Client, Rig, SlowClock
-from scale import AOF, SLOTS, ZIPF_EXPONENT, call, start_valkey_cluster
+from deployments import AOF, SLOTS, ZIPF_EXPONENT, call, start_valkey_cluster
 from support import harness, node_packages, peers
 from support.harness import Server
 import stages

@@ -24,7 +24,8 @@ from load import VALUE, key_name, row
 from cost import (add_beside_option, choices_of, in_turn, main, positive, print_head,
                   start_cluster)
 from replicated import Rounds
-from scale import AOF, KEYS, Deployment, call, commands_of, encoded, fill, start_replicated_valkey
+from deployments import (AOF, KEYS, Deployment, call, commands_of, encoded, fill,
+                         start_replicated_valkey)
 from support import node_packages, peers
 from transactions import checked, measure_bullmq, series_of
 
