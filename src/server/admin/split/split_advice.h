@@ -4,7 +4,7 @@
 //
 //   bull:*:        The keys of a request agree in two segments or more, and then differ in names,
 //                  such as `wait` and `events`. Keys that differ only in ids are unrelated.
-//   queue:,queues  Scripts, MULTIs or blocking commands use a much-used key beside others, and their
+//   queue:,queues  Scripts, MULTIs or blocking commands use a hot key beside others, and their
 //                  prefixes lead to few names.
 //
 // Prefixes and rules consist of characters that need no quoting in INFO or in a string. Pure.

@@ -31,7 +31,7 @@ class SplitPreview {
 
   explicit SplitPreview(Modules& node) : node_(node) {}
 
-  // Returns true if the client may run HOTKEYS and read all keys, since the reply shows their names.
+  // Returns true if the client may run HOTKEYS and read all keys: the reply shows key names.
   [[nodiscard]] static bool is_permitted(NodeContext& context);
 
   // Blocks the client, and then replies with the fields of `write_plan` and its own.
