@@ -44,7 +44,7 @@ def check_random_pipelines(test, node, oracle, keys):
 
 class ShardedBundles(FollowingTest):
     def test_random_pipelines_get_the_replies_of_redis_and_reach_a_follower(self):
-        nodes = self.cluster(3, "--partitions", 4)
+        nodes = self.cluster(3, "--partitions", "4")
         nodes.wait_settled()
         oracle, follower = self.redis(), self.redis()
         keys = [f"k{{tag}}{number}" for number in range(8)] + ["k0"]
