@@ -88,9 +88,9 @@ TEST_CASE("snapshot reads: a key that expires has changed", "[sim][stories]") {
 TEST_CASE("snapshot reads: a stamp means nothing to the next primary", "[sim][stories]") {
   tell("reads: another primary validates a stamp", [] {
     Fixture f;
-    // The first primary's marks get ahead of the second one's.
+    // The first primary's marks get ahead of the second one's. A bundle would make only one.
     f.reader.expect("MGET x y", "old old");
-    f.writer.send_pipeline(std::vector<std::string>(200, "SET y old"));
+    f.writer.send_pipeline(std::vector<std::string>(200, "CONSISTENCY QUORUM SET y old"));
     f.writer.replies();
     f.cluster.hold<data::ReplicaReadRequest>(kCoordinator, {kReplica1});
     const auto write_and_move = [&] {
