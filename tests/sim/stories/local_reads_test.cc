@@ -289,7 +289,8 @@ TEST_CASE("local reads: a split read never shows half of a transaction", "[sim][
 TEST_CASE("local reads: a read sees the write before it in its pipeline", "[sim][stories]") {
   tell("reads: a local read overtakes its lane", [] {
     Fixture f;
-    f.reader.send_pipeline({"GET x", "SET x new", "GET x"});
+    // A GET would join the write in a bundle.
+    f.reader.send_pipeline({"GET x", "SET x new", "MGET x"});
     return f.reader.replies() == "old, OK, new";
   });
 }
@@ -314,6 +315,8 @@ TEST_CASE("local reads: an uncertain write does not run after a later read", "[s
     const Hold& writes = f.cluster.hold<data::Request>(kReplica1, {kPrimaryX});
     // The writes fill the window, so the last read keeps its barrier until they time out.
     std::vector<std::string> pipeline(kWritesInWindow + 2, "SET x new");
+    // Another slot of the same partition keeps them out of bundles.
+    for (size_t i = 0; i < pipeline.size(); i += 2) pipeline[i] = "SET a new";
     pipeline.front() = pipeline.back() = "GET x";
     f.reader.send_pipeline(pipeline);
     f.cluster.run(kTimeoutMs + kSettleMs);
