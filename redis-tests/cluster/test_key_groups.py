@@ -38,6 +38,13 @@ def data_format(node):
         return int(identity.readline().split()[-1])
 
 
+def replace_map(directory, source):
+    for path in glob.glob(f"{directory}/*raft*"):
+        os.remove(path)
+    for path in glob.glob(f"{source}/*raft*"):
+        shutil.copy(path, directory)
+
+
 class GroupsTest(ToolTest):
     SHAPE = ()
 
@@ -180,14 +187,30 @@ class Moving(GroupsTest):
         node.call("CONFIG", "SET", "key-groups", GROUPS)
         self.split(cluster)
         node.kill()
-        for path in glob.glob(node.data + "/*raft*"):
-            os.remove(path)
-        for path in glob.glob(old + "/*raft*"):
-            shutil.copy(path, node.data)
+        replace_map(node.data, old)
         self.quoris("recover", "--new-cluster", node.data)
         node.begin()
         self.check_keys(cluster, node)
         self.check_grouped(node)
+
+    def test_a_node_exits_if_its_map_has_other_groups_than_its_data(self):
+        cluster = self.cluster(1, "--appendfsync", "always")
+        node = cluster.nodes[0]
+        node.terminate()
+        unsplit = shutil.copytree(node.data, self.folder / "unsplit")
+        for number, groups in enumerate((OTHER_GROUPS, GROUPS)):
+            shutil.move(node.data, self.folder / f"before{number}")
+            shutil.copytree(unsplit, node.data)
+            node.begin()
+            cluster.wait(lambda groups=groups: node.ask("CONFIG", "SET", "key-groups", groups),
+                         "it takes the groups", JOIN_S)
+            self.split(cluster)
+            node.terminate()
+        replace_map(node.data, self.folder / "before1")
+        shutil.copy(self.folder / "before1/quoris.cluster", node.data)  # or it goes into quarantine
+        status, output = node.run_to_the_end()
+        self.assertEqual(status, 1)
+        self.assertIn(f'data is placed by key-groups "{GROUPS}"', output)
 
     def test_a_dead_member_is_healed(self):
         cluster = self.cluster(0, *SMALL, "--replication-factor", "2", "--heal-after", "1")
