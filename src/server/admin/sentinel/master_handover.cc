@@ -31,6 +31,9 @@ constexpr uint64_t kHandoverMaxNs = 2'500 * kNsPerMs;
 
 // New connections are held for this long after the announcement, so that their clients have got it.
 constexpr uint64_t kHoldAfterSwitchUs = 100'000;
+// A node that is about to exit would dismiss them again, and a slow library may close meanwhile,
+// under a command that has run.
+constexpr uint64_t kHoldBeforeExitUs = 500'000;
 
 struct DismissalReport {
   NodeNumber node{0};
@@ -175,7 +178,8 @@ void MasterHandover::finish() {
   Timers& timers = node_.runtime.env().timers;
   timers.cancel(std::exchange(poll_timer_, TimerId{0}));
   timers.cancel(hold_timer_);
-  hold_timer_ = timers.schedule(kHoldAfterSwitchUs, [this] {
+  const bool is_exiting = node_.runtime.stop_phase() >= StopPhase::handing_over;
+  hold_timer_ = timers.schedule(is_exiting ? kHoldBeforeExitUs : kHoldAfterSwitchUs, [this] {
     hold_timer_ = TimerId{0};
     node_.connections.client_pause().end_hold();
   });
