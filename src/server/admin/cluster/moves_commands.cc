@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/declarations.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/host_identity.h"
 #include "cluster/topology/map_check.h"
@@ -276,6 +277,8 @@ void handle_cluster_plan(NodeContext& context) {
   shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
   if (topology::is_split(*supposed) && !topology::is_split(view.map())) {
     shown.split = {.state = "due", .detail = "this change splits the data, which can't be undone"};
+    const std::string veto = topology::declaration_against_split(view.map(), false);
+    if (!veto.empty()) shown.split->detail += "; it is refused while " + veto;
     shown.plan.awaits_split = true;
   }
   reply_to_dry_run(context, supposition, std::move(*supposed), std::move(shown));

@@ -261,7 +261,10 @@ std::string_view adoption_obstacle(const ClusterMap& map, const Setting& declare
     return "no member is in that rack";
   }
   if (declared.name == topology::kKeyGroupsSetting) {
-    return topology::key_groups_obstacle(map, declared.value);
+    const std::string_view obstacle = topology::key_groups_obstacle(map, declared.value);
+    if (obstacle != topology::kKeyGroupsAreFixed) return obstacle;
+    return "key groups can't change once the cluster is sharded, not even by command: configure "
+           "the cluster's value again, or move the data to a standby that has the new groups";
   }
   if (declared.name != kSourceSetting) return {};
   if (declared.value == kNoDeclaredSource) return "only REPLICAOF NO ONE promotes a standby";
