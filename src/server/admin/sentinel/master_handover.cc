@@ -31,9 +31,6 @@ constexpr uint64_t kHandoverMaxNs = 2'500 * kNsPerMs;
 
 // New connections are held for this long after the announcement, so that their clients have got it.
 constexpr uint64_t kHoldAfterSwitchUs = 100'000;
-// A node that is about to exit would dismiss them again, and a slow library may close meanwhile,
-// under a command that has run.
-constexpr uint64_t kHoldBeforeExitUs = 500'000;
 
 struct DismissalReport {
   NodeNumber node{0};
@@ -41,6 +38,10 @@ struct DismissalReport {
 
   static constexpr FieldList<&DismissalReport::node, &DismissalReport::progress> kFields{};
 };
+
+bool is_node_redis(const Session& session) {
+  return session.library_name().starts_with("node-redis");
+}
 
 // Cluster clients look for another node only if a connection is lost under a command, and
 // node-redis only after a redirect. Both are left to ClientFailover, like an idle transaction.
@@ -50,10 +51,22 @@ bool is_dismissed_at_once(Modules& node, Session& session) {
       session.open_writes > 0 || (last != nullptr && is_application_command(*last));
   if (!follows_master(session) || !is_application) return false;
   const bool may_be_cluster_client = node.runtime.reports_cluster_mode(session.port);
-  if (may_be_cluster_client && session.library_name().starts_with("node-redis")) return false;
+  if (may_be_cluster_client && is_node_redis(session)) return false;
   if (session.is_blocked() || node.connections.clients().dismissal().is_active(session))
     return true;
   return !may_be_cluster_client && !session.in_transaction();
+}
+
+// node-redis reconnects to the former master by itself. It can need hundreds of milliseconds to act
+// on the announcement, and then drops that connection without reading its replies.
+void dismiss_held_node_redis(Modules& node) {
+  Clients& clients = node.connections.clients();
+  for (Session* const session : clients.all()) {
+    if (session->is_postponed() && follows_master(*session) && is_node_redis(*session) &&
+        !node.runtime.reports_cluster_mode(session->port)) {
+      clients.dismissal().begin_now(*session);
+    }
+  }
 }
 
 }  // namespace
@@ -178,9 +191,9 @@ void MasterHandover::finish() {
   Timers& timers = node_.runtime.env().timers;
   timers.cancel(std::exchange(poll_timer_, TimerId{0}));
   timers.cancel(hold_timer_);
-  const bool is_exiting = node_.runtime.stop_phase() >= StopPhase::handing_over;
-  hold_timer_ = timers.schedule(is_exiting ? kHoldBeforeExitUs : kHoldAfterSwitchUs, [this] {
+  hold_timer_ = timers.schedule(kHoldAfterSwitchUs, [this] {
     hold_timer_ = TimerId{0};
+    if (has_dismissed_) dismiss_held_node_redis(node_);
     node_.connections.client_pause().end_hold();
   });
 }
