@@ -79,7 +79,12 @@ Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
   constexpr uint64_t kStep = 10'000;
   uint64_t count = 0;
   return for_each_transaction(log, [&](std::span<const Words> commands, size_t /*end*/) {
-    for (const Words& words : commands) take(words);
+    for (const Words& words : commands) {
+      // An AOF doesn't tell which RedisJSON has written it.
+      if (types::json::depends_on_filter_version(words))
+        left_out_.add(types::json::kVersionDependentWrite, words[1]);
+      take(words);
+    }
     if (++count % kStep == 0) step();
   });
 }
@@ -173,9 +178,6 @@ void CommandLog::take(const Words& words) {
   for (const std::string_view name : {"PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT"}) {
     if (command::is(words.front(), name)) return;
   }
-  // No file tells which RedisJSON has written it.
-  if (types::json::depends_on_filter_version(words))
-    left_out_.add(types::json::kVersionDependentWrite, words[1]);
   if (const auto translation = command::translate_source_command(words, true, major_version_)) {
     for (const Words& each : translation->commands) execute(each);
     return;
