@@ -71,7 +71,7 @@ class Monitoring(ToolTest, FollowingTest):
         self.assertEqual(call(source, "METRICS").count(b"quoris_follower_lag_bytes{"), 1)
         self.assertGreater(samples(source, "quoris_follower_lag_bytes"), [50_000])
         self.assertGreater(json.loads(call(source, "STATUS"))["followers"][1]["lag_bytes"], 50_000)
-        self.assertRegex(self.quoris("status", url(source)), rb"127.0.0.1:0: 5\d{4} bytes behind")
+        self.assertRegex(self.quoris("status", url(source)), rb"127.0.0.1: 5\d{4} bytes behind")
 
 
 if __name__ == "__main__":

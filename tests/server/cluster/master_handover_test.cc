@@ -42,7 +42,7 @@ TEST_CASE("master handover: SENTINEL FAILOVER visits every replica", "[server]")
 }
 
 TEST_CASE("master handover: node-redis is dismissed again if it reconnects at once", "[server]") {
-  ThreeMembers members(0, 1);
+  ThreeMembers members(0, 1, "0.6.0");
   for (const size_t node : {0, 1, 2}) members.machine(node).set("cluster-client-mode", "single");
   const size_t master = agreed_master(members);
   InlineClient admin(members, (master + 1) % 3);
