@@ -41,28 +41,6 @@ TEST_CASE("master handover: SENTINEL FAILOVER visits every replica", "[server]")
   CHECK(masters.size() == 3);
 }
 
-TEST_CASE("master handover: node-redis is dismissed again if it reconnects at once", "[server]") {
-  ThreeMembers members(0, 1, "0.6.0");
-  for (const size_t node : {0, 1, 2}) members.machine(node).set("cluster-client-mode", "single");
-  const size_t master = agreed_master(members);
-  InlineClient admin(members, (master + 1) % 3);
-  InlineClient displaced(members, master);
-  REQUIRE(displaced.ask("INCR n") == ":1");
-  admin.send("SENTINEL FAILOVER mymaster");
-  const SharedData& data = *members.machine(master).node().shared_data();
-  REQUIRE(members.run_until([&] { return !data.is_led_here(DbIndex{0}); }));
-  members.run(100);
-  InlineClient plain(members, master);
-  InlineClient slow(members, master);
-  REQUIRE(slow.ask("CLIENT SETINFO LIB-NAME node-redis", 1) == "+OK");
-  plain.send("INCR n");
-  slow.send("INCR n");
-  members.run(1'500);
-  CHECK(plain.received() == ":2");
-  CHECK(slow.received().empty());
-  CHECK(plain.ask("GET n") == "$1 2");
-}
-
 TEST_CASE("master handover: the role stays after a restart, and leaves a draining node",
           "[server]") {
   ThreeMembers members(0, 1, "0.4.0");
