@@ -83,7 +83,8 @@ class Matrix(ToolTest):
         listener.settimeout(DEADLINE_S)
         call(self.target, "REPLICAOF", *listener.getsockname())
         link, dump = self.enterContext(listener.accept()[0]), self.dump.read_bytes()
-        replies = {b"PING": b"+PONG\r\n", b"REPLCONF": b"+OK\r\n", b"CLUSTER": b"-ERR no\r\n"}
+        replies = {b"PING": b"+PONG\r\n", b"REPLCONF": b"+OK\r\n", b"CLUSTER": b"-ERR no\r\n",
+                   b"HELLO": b"-ERR no\r\n"}
         with link.makefile("rb") as handshake:
             while (word := handshake.readline().strip()) not in (b"PSYNC", b""):
                 link.sendall(replies.get(word, b""))
