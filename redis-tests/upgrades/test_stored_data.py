@@ -39,7 +39,10 @@ class StoredData(ClusterTest):
         folder, wanted = self.unpacked(name)
         cluster = self.cluster()
         for member in sorted(wanted):
-            node = cluster.add("--appendfsync", "always", name=member)
+            # On another machine the files look like those after a power cut. Such a member votes
+            # only when it has reached all others, and it knows none of their new addresses.
+            seeds = [node.cluster_address for node in cluster.nodes]
+            node = cluster.add("--appendfsync", "always", name=member, seeds=seeds)
             shutil.copytree(os.path.join(folder, member), node.data)
         for node in cluster.nodes:
             node.begin()
