@@ -2,6 +2,7 @@
 
 import unittest
 
+from support.cluster import JOIN_S
 from support.fixtures.sentinel_port import start_with_sentinels
 from support.following import FollowingTest, follow
 from support.harness import quoris_is_oracle
@@ -27,6 +28,26 @@ class Dismissal(FollowingTest):
         self.assertEqual(other.ask("RPUSH", "jobs", "a"), 1)
         self.assertEqual(master.reply("LLEN", "jobs"), ":1\r\n")
         self.assertEqual(admin.raw("PING"), b"+PONG\r\n")
+
+    def test_node_redis_is_dismissed_again_before_its_held_write_runs(self):
+        cluster = start_with_sentinels(self.addCleanup, password="own")
+        # A slow machine may send the write only after the hold, and then it rightly runs.
+        self.assertTrue(any(self.drops_held_write(cluster, f"n{n}") for n in range(5)))
+
+    def drops_held_write(self, cluster, key):
+        master = cluster.master()
+        other = next(node for node in cluster.up if node is not master)
+        writer = self.enterContext(master.client())
+        operator = self.enterContext(cluster.connect(other))
+        writer.call("INCR", "warm")
+        operator.send("SENTINEL", "FAILOVER", "mymaster")
+        self.assertEqual(writer.read_to_end(), b"")
+        node_redis, plain = (self.enterContext(master.client()) for _ in range(2))
+        node_redis.call("CLIENT", "SETINFO", "LIB-NAME", "node-redis")
+        node_redis.send("INCRBY", key, 10)
+        self.assertGreater(plain.call("INCR", key), 0)
+        cluster.wait_settled(JOIN_S)
+        return plain.call("GET", key) == b"1" and node_redis.read_to_end() == b""
 
     def test_a_demoted_site_closes_the_connections_of_applications(self):
         cluster = start_with_sentinels(self.addCleanup)
