@@ -47,6 +47,18 @@ class Standalone(FollowingTest):
             wait_until(lambda: length_at(standby) == length_at(source), "it arrives", PATIENCE_S)
         self.assertLess(peak_bytes(standby.pid), 128 * MB)
 
+    def test_a_full_cache_enlarges_its_reserve_before_a_large_write(self):
+        source = self.node("--memory-limit", "256mb", "--maxmemory", "75%", *EVICTING)
+        follower = self.redis()
+        follow(follower, source)
+        fill(source, 190)
+        catch_up(follower, source)
+        keys = call(source, "DBSIZE")
+        call(source, "SET", "large", bytes(10 * MB))
+        catch_up(follower, source)
+        self.assertEqual(full_syncs([source]), 1)
+        self.assertGreater(call(source, "DBSIZE"), keys * 0.8)
+
     def test_the_link_waits_for_the_memory_of_a_large_value(self):
         source = self.redis("--repl-backlog-size", "32mb")
         standby = self.node("--memory-limit", "64mb", "--replicaof", f"127.0.0.1 {source.port}")

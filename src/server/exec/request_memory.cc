@@ -237,15 +237,19 @@ bool RequestMemory::make_room(Caller& caller, const command::Command& command, A
 
 // --- waiting -------------------------------------------------------------------------------------
 
-bool RequestMemory::awaits_log(uint64_t bytes) {
-  persistence::AppendLog* const log = storage_.durability().log();
-  if (log == nullptr || storage_.budget().shortage(bytes) == 0 ||
-      runtime_.gate().refuses(GateAction::write) ||
-      raw(log->appended()) < raw(log->synced()) + kDrainingBytesMin) {
+bool RequestMemory::awaits_release(uint64_t bytes) {
+  if (storage_.budget().shortage(bytes) == 0 || runtime_.gate().refuses(GateAction::write))
     return false;
-  }
+  persistence::AppendLog* const log = storage_.durability().log();
+  if (log == nullptr || raw(log->appended()) < raw(log->synced()) + kDrainingBytesMin)
+    return storage_.memory_limit().is_evicting();
   log->request_sync();
   return true;
+}
+
+void RequestMemory::reserve_for_text(uint64_t request_bytes) {
+  if (request_bytes > store::kUncheckedTextBytes && storage_.outbox().text() != nullptr)
+    storage_.resident_memory().reserve_for_text(request_bytes);
 }
 
 uint64_t RequestMemory::text_peak(uint64_t request_bytes) const {
@@ -260,7 +264,7 @@ bool RequestMemory::must_wait(uint64_t bytes) {
   // An open request may still become a change and a stored value here.
   bytes += 2 * open;
   return storage_.budget().shortage(bytes) > 0 &&
-         (awaits_log(bytes) || open + turn_input_ >= kDrainingBytesMin);
+         (awaits_release(bytes) || open + turn_input_ >= kDrainingBytesMin);
 }
 
 bool RequestMemory::pause_if_short(const Planned& planned) {
@@ -276,6 +280,9 @@ bool RequestMemory::pause_if_short(const Planned& planned) {
       transaction != nullptr ? transaction->flags_of_all : planned.command->flags;
   if ((flags & command::denyoom) == 0 && bytes < MemoryBudget::kSmallHolderBytes) return false;
   if (!is_queued) bytes += text_peak(size);
+  // In a cluster the primary does that.
+  if (!is_queued && exec_.routing() == nullptr && (flags & command::denyoom) != 0)
+    reserve_for_text(size);
   if (!must_wait(bytes) || overdue_ == session.id() ||
       QUORIS_PLANTED("memory: a writer does not wait for draining buffers")) {
     if (overdue_ == session.id()) overdue_ = SessionId{0};

@@ -56,8 +56,10 @@ class RequestMemory final : private MemoryHolders {
   [[nodiscard]] std::optional<uint64_t> admit_run(Caller& caller, const Transaction& transaction,
                                                   bool is_undoable);
   [[nodiscard]] RequestCost::Path path(bool is_undoable) const;
-  // Returns true if `bytes` don't fit now, but the log is about to free memory.
-  [[nodiscard]] bool awaits_log(uint64_t bytes);
+  // Returns true if `bytes` don't fit now, but the log or eviction is about to free memory.
+  [[nodiscard]] bool awaits_release(uint64_t bytes);
+  // Enlarges a cache's reserve before a large write runs, so that the followers' copies fit.
+  void reserve_for_text(uint64_t request_bytes);
   // Returns what the journal adds to a write. That is worth a wait, but never causes a refusal.
   [[nodiscard]] uint64_t text_peak(uint64_t request_bytes) const;
 

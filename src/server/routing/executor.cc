@@ -237,7 +237,8 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
 bool Executor::awaits_memory(size_t bytes) {
   constexpr uint64_t kUsualCopiesMax = 3;
   RequestMemory& memory = exec_.request_memory();
-  return memory.awaits_log(kUsualCopiesMax * bytes + memory.text_peak(bytes));
+  memory.reserve_for_text(bytes);
+  return memory.awaits_release(kUsualCopiesMax * bytes + memory.text_peak(bytes));
 }
 
 bool Executor::awaits_indexing(std::string_view content, bool is_read) {

@@ -49,6 +49,10 @@ class MemoryLimit {
   [[nodiscard]] std::optional<store::EvictionRule> eviction_rule() const;
   void evict(const store::Victim& victim);
 
+  // Evicts in the following turns, until memory is below the limit or no key of this node may go.
+  void go_on_later();
+  [[nodiscard]] bool is_evicting() const { return timer_runs_; }
+
   // The policy or the limit has changed.
   void settings_changed();
 
@@ -68,7 +72,6 @@ class MemoryLimit {
                                                   store::EvictionRule& rule);
   void evict_for_copies();
   [[nodiscard]] bool may_evict_now() const;
-  void go_on_later();
 
   Runtime& runtime_;
   Storage& storage_;

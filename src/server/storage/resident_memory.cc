@@ -36,13 +36,21 @@ void ResidentMemory::note_text(uint64_t bytes) {
   if (!keeps_reserve()) return;
   const BufferLimits& limits = storage_.limits();
   const bool is_spooled = raw(storage_.store().partitions()) > 1;
-  const uint64_t copies = bytes * (is_spooled ? 9 : 7);
+  const uint64_t copies = bytes * (is_spooled ? 8 : 6);
   const uint64_t spare = net_growth(storage_.budget().ceiling(), runtime_.values().maxmemory);
   if (copies > spare + limits.reserve) return;  // the keys would be evicted in vain
-  // The previous write may still be in the journal and in a peer's queue.
-  const uint64_t others = 2 * bytes + limits.buffers + (is_spooled ? limits.spools : 0);
+  // A standby needs one more. The previous write may still be in the journal and in a peer's queue.
+  const uint64_t others = 3 * bytes + limits.buffers + (is_spooled ? limits.spools : 0);
   // The next tick applies it, because the store is in the middle of a change.
   peak_ = std::max(peak_, limits.buffers + net_growth(copies + others, spare));
+}
+
+void ResidentMemory::reserve_for_text(uint64_t bytes) {
+  const uint64_t before = peak_;
+  note_text(bytes);
+  if (peak_ == before) return;
+  update_reserve();
+  if (storage_.over_memory_limit()) storage_.memory_limit().go_on_later();
 }
 
 void ResidentMemory::update_reserve() {

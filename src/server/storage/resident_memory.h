@@ -30,6 +30,9 @@ class ResidentMemory {
   // Called for the journal's text of a large write, whether or not it fits.
   void note_text(uint64_t bytes);
 
+  // The same before the write runs. Eviction for a larger reserve then starts at once.
+  void reserve_for_text(uint64_t bytes);
+
   // Called after each event loop turn and each slice of background work.
   void end_turn();
 

@@ -17,7 +17,6 @@ namespace {
 constexpr std::string_view kUnitOpening = "*1\r\n$5\r\nMULTI\r\n";
 constexpr std::string_view kUnitClosing = "*1\r\n$4\r\nEXEC\r\n";
 constexpr size_t kLengthLineMax = 1 + kInt64TextMax + 2;
-constexpr size_t kUncheckedTextBytes = size_t{2} << 20;
 
 char* put_line_end(char* at) {
   *at++ = '\r';

@@ -24,6 +24,9 @@
 
 namespace quoris::store {
 
+// A text of up to this size is always kept.
+inline constexpr size_t kUncheckedTextBytes = size_t{2} << 20;
+
 struct TextUnit {
   std::string_view text = {};
   // 0 on a standalone node, and the layout's capacity for the workspace.
