@@ -19,7 +19,7 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "Which commands on several partitions run as transactions, which are atomic but don't "
          "scale with the number of nodes. `writes`: MSET, DEL and UNLINK at QUORUM and above. "
          "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
-         "`no`: none. `never`: none, and MGET, EXISTS and TOUCH no longer show a single moment, "
+         "`no`: none. `never`: none, and MGET, EXISTS and TOUCH need not show a single moment, "
          "which suits caches. Set it on all nodes, with `CLUSTER CONFIG SET`."},
     {.name = "key-groups",
      .group = SettingGroup::cluster,
