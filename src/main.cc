@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/control/offline/check.h"
 #include "cluster/control/offline/recover.h"
 #include "command/docs_page.h"
@@ -296,6 +297,12 @@ int run_recover(const CommandLine& line) {
   net::UvRng rng;
   const tools::restore::Survivor survivor =
       tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);
+  if (line.requires_complete && survivor.lacking > 0) {
+    return fail({Errc::not_found,
+                 "this node lacks data, so nothing was changed. Its files have no complete "
+                 "replica of " +
+                     counted(survivor.lacking, "partition")});
+  }
   auto required = control::RequiredReplicas::any;
   if (line.accepts_empty) required = control::RequiredReplicas::none;
   if (line.requires_complete) required = control::RequiredReplicas::all;

@@ -64,6 +64,18 @@ class Recovery(ToolTest):
         self.nodes.wait(lambda: "Moving its files" in self.start_pod(spare, holder).stdout,
                         "the survivor serves", 60)
 
+    def test_a_node_that_stored_nothing_is_refused(self):
+        holder, *_ = self.start_nodes("--partitions", "1", "--appendonly", "no", "--save", "")
+        holder.kill()
+        self.assert_refused(holder, holder, "Its files have no complete replica")
+
+    def test_partitions_without_writes_are_complete(self):
+        nodes = self.cluster(3, "--partitions", "16")
+        nodes.wait_settled()
+        nodes.nodes[0].kill()
+        self.quoris("recover", "--new-cluster", "--complete", nodes.nodes[0].data,
+                    says="16 are complete")
+
     def test_missing_partitions_need_consent(self):
         node, *_ = self.start_nodes("--partitions", "16")
         node.kill()

@@ -12,19 +12,24 @@ namespace quoris::tools::restore {
 
 namespace {
 
+size_t count_lacking(const Backup& backup) {
+  const Choice choice = choose_replicas(std::array{backup.replicas()});
+  return choice.missing + choice.unfinished;
+}
+
 std::vector<std::string> describe_transactions(Backup& backup) {
   if (backup.history().newest_seen == BatchId{0}) return {};
   while (backup.use_older_snapshot()) {
   }
-  const std::array states{backup.replicas()};
-  const std::array histories{&backup.history()};
-  const Choice choice = choose_replicas(states);
-  if (const size_t lacking = choice.missing + choice.unfinished; lacking > 0) {
+  if (const size_t lacking = count_lacking(backup); lacking > 0) {
     return {fmt::format("TRANSACTIONS MAY BE TORN: this node lacks {}, and so their part of every",
                         counted(lacking, "partition")),
             "transaction. Only `quoris restore` with directories of other nodes can supply them."};
   }
-  const std::optional<Cut> cut = consistent_cut({.states = states, .histories = histories}, choice);
+  const std::array states{backup.replicas()};
+  const std::array histories{&backup.history()};
+  const std::optional<Cut> cut =
+      consistent_cut({.states = states, .histories = histories}, choose_replicas(states));
   if (!cut) {
     return {"TRANSACTIONS MAY BE TORN: some partitions have transactions that others lack, and the",
             "log is too short to roll them back."};
@@ -49,7 +54,9 @@ Survivor inspect_survivor(Disk& disk, const std::string& directory, int64_t now_
     return {.transactions = {"TRANSACTIONS COULD NOT BE CHECKED: " + opened.error().message}};
   }
   Backup& backup = **opened;
+  const size_t lacking = count_lacking(backup);
   return {.transactions = describe_transactions(backup),
+          .lacking = lacking,
           .is_sharded = backup.partitions() > 1,
           .key_layout = backup.key_layout()};
 }

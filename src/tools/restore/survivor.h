@@ -6,6 +6,7 @@
 // reached this node, and it rolls nothing back; `quoris restore` does (cut.h).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,6 +18,7 @@ namespace quoris::tools::restore {
 
 struct Survivor {
   std::vector<std::string> transactions;  // the lines to print
+  size_t lacking = 0;                     // partitions without a complete replica in its files
   bool is_sharded = false;                // by its map or by its data
   KeyLayout key_layout{};
 };
