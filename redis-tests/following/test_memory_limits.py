@@ -101,6 +101,19 @@ class Member(Standalone):
         wait_until(lambda: length_at(standby) == 8 * MB, "it arrives", PATIENCE_S)
         self.assertEqual(full_syncs([source]), 2)
 
+    def test_a_large_write_does_not_time_out_while_tiny_keys_are_evicted(self):
+        limits = ("--memory-limit", "256mb", "--maxmemory", "75%", "--request-timeout", "1500")
+        source = self.node(*limits, *EVICTING)
+        follower = self.redis()
+        follow(follower, source)
+        with source.client() as client:
+            client.pipeline([("MSET", *(word for n in range(first, first + 500) for word in (n, 1)))
+                             for first in range(0, 500_000, 500)])
+        fill(source, 150)
+        catch_up(follower, source)
+        call(source, "SET", "large", bytes(6 * MB))
+        wait_until(lambda: length_at(follower) == 6 * MB, "it arrives", PATIENCE_S)
+
     def test_the_link_takes_its_memory_from_clients(self):
         source = self.redis()
         standby = self.node("--memory-limit", "128mb")

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "access/user.h"
 #include "base/large_bytes.h"
 #include "base/planted.h"
 #include "base/text.h"
@@ -19,6 +20,11 @@ namespace {
 constexpr uint64_t kDrainingBytesMin = kMiB;
 // Other clients may keep the buffers filled, so a request waits no longer.
 constexpr uint64_t kMemoryWaitMaxNs = 10 * kNsPerSecond;
+
+bool is_permitted(const Planned& planned) {
+  const access::User* const user = planned.session->bound_by;
+  return user == nullptr || user->check(*planned.command, planned.arguments).is_allowed();
+}
 
 // Returns the queue that the command runs, or null.
 const Transaction* queue_run_by(const Planned& planned) {
@@ -242,7 +248,7 @@ bool RequestMemory::awaits_release(uint64_t bytes) {
     return false;
   persistence::AppendLog* const log = storage_.durability().log();
   if (log == nullptr || raw(log->appended()) < raw(log->synced()) + kDrainingBytesMin)
-    return storage_.memory_limit().is_evicting();
+    return storage_.resident_memory().is_awaited();
   log->request_sync();
   return true;
 }
@@ -281,8 +287,10 @@ bool RequestMemory::pause_if_short(const Planned& planned) {
   if ((flags & command::denyoom) == 0 && bytes < MemoryBudget::kSmallHolderBytes) return false;
   if (!is_queued) bytes += text_peak(size);
   // In a cluster the primary does that.
-  if (!is_queued && exec_.routing() == nullptr && (flags & command::denyoom) != 0)
+  if (!is_queued && exec_.routing() == nullptr && (flags & command::denyoom) != 0 &&
+      size > store::kUncheckedTextBytes && is_permitted(planned)) {
     reserve_for_text(size);
+  }
   if (!must_wait(bytes) || overdue_ == session.id() ||
       QUORIS_PLANTED("memory: a writer does not wait for draining buffers")) {
     if (overdue_ == session.id()) overdue_ = SessionId{0};

@@ -51,6 +51,7 @@ class MemoryLimit {
 
   // Evicts in the following turns, until memory is below the limit or no key of this node may go.
   void go_on_later();
+
   [[nodiscard]] bool is_evicting() const { return timer_runs_; }
 
   // The policy or the limit has changed.

@@ -50,7 +50,16 @@ void ResidentMemory::reserve_for_text(uint64_t bytes) {
   note_text(bytes);
   if (peak_ == before) return;
   update_reserve();
-  if (storage_.over_memory_limit()) storage_.memory_limit().go_on_later();
+  if (!storage_.over_memory_limit()) return;
+  storage_.memory_limit().go_on_later();
+  // Tiny keys take long to evict, and a full sync is better than a write that times out.
+  const auto timeout_ms = static_cast<uint64_t>(runtime_.values().request_timeout_ms);
+  awaited_until_ns_ = runtime_.env().clock.monotonic_ns() + timeout_ms * kNsPerMs / 4;
+}
+
+bool ResidentMemory::is_awaited() const {
+  return storage_.memory_limit().is_evicting() &&
+         runtime_.env().clock.monotonic_ns() < awaited_until_ns_;
 }
 
 void ResidentMemory::update_reserve() {

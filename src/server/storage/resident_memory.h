@@ -33,6 +33,9 @@ class ResidentMemory {
   // The same before the write runs. Eviction for a larger reserve then starts at once.
   void reserve_for_text(uint64_t bytes);
 
+  // Returns true while that eviction runs, and the write can still afford to wait for it.
+  [[nodiscard]] bool is_awaited() const;
+
   // Called after each event loop turn and each slice of background work.
   void end_turn();
 
@@ -62,6 +65,7 @@ class ResidentMemory {
   uint64_t peak_ = 0;                     // the most that a turn has added to that, in this period
   uint64_t earlier_peak_ = 0;             // the same in the previous period
   uint64_t period_ = 0;
+  uint64_t awaited_until_ns_ = 0;
 };
 
 }  // namespace quoris::server
