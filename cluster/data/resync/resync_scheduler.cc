@@ -22,7 +22,7 @@ constexpr uint8_t kTurnsUntilIdle = 2;
 
 // Resyncs earn this share of the CPU time of all other work. Writing their messages to the socket
 // counts as other work, and brings them to about a quarter of the total.
-constexpr int64_t kResyncCreditPercent = 21;
+constexpr int64_t kResyncCreditPercent = 16;
 
 // The most that credit adds to a turn. Lower limits reduce the share between very long turns.
 constexpr int64_t kResyncCreditMaxNs = 4'000'000;

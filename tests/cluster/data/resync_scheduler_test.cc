@@ -66,9 +66,9 @@ TEST_CASE("resync scheduler: a resync gets a quarter of a saturated node", "[dat
     sender.command_ns = turn_ns;
     sender.refill();
     const uint64_t percent = 100 * sender.sent() * kKeyNs / sender.bench.cpu_ns();
-    // A real node spends almost half as much again on writing the messages to the socket.
-    CHECK(percent >= 15);
-    CHECK(percent <= 20);
+    // A real node spends almost as much again on writing the messages to the socket.
+    CHECK(percent >= 11);
+    CHECK(percent <= 16);
   }
 }
 
