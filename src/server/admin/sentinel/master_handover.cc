@@ -120,7 +120,8 @@ bool MasterHandover::is_healthy(NodeNumber node) const {
       topology::is_degraded(cluster_.map(), node)) {
     return false;
   }
-  if (node == cluster_.number()) return cluster_.has_lease();
+  // Its lease says nothing here: that also lapses while slow disks delay the handover.
+  if (node == cluster_.number()) return true;
   return topology::supports(*member, topology::Feature::dismissals) &&
          !seems_dead(cluster_.view(), node);
 }
