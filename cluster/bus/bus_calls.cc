@@ -1,6 +1,7 @@
 // Bus: whom to call and when, and the ticks by which connections notice that time passes.
 #include <algorithm>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/bus.h"
 
@@ -53,12 +54,12 @@ std::vector<Connection*> Bus::connections() const {
 
 void Bus::call_all() {
   if (!running_) return;
-  for (Seed& seed : seeds_) call(seed);
   for (const auto& [id, peer] : peers_) {
     if (!peer->member) continue;
     call(*peer, LinkKind::control);
     call_companions(*peer);
   }
+  for (Seed& seed : seeds_) call(seed);
 }
 
 // Data and bulk follow control, so that a node that is away is called on one link alone.
@@ -69,11 +70,22 @@ void Bus::call_companions(Peer& peer) {
   call(peer, LinkKind::bulk);
 }
 
+// A seed gives way to a call to the same node. Of two such calls, each side may keep another one,
+// and both then end.
 void Bus::call(Seed& seed) {
   if (seed.connection != nullptr || env_.clock.monotonic_ns() < seed.backoff.next_ns) return;
   const Peer* peer = seed.peer ? find_peer(*seed.peer) : nullptr;
   if (peer != nullptr && peer->link(LinkKind::control).out != nullptr) return;
   seed.peer.reset();
+  for (const auto& [id, each] : peers_) {
+    const ConnectionPtr& control = each->link(LinkKind::control).out;
+    if (control == nullptr || control->target().address != seed.address ||
+        QUORIS_PLANTED("bus: a member is also called as a seed")) {
+      continue;
+    }
+    if (control->is_open() && !seed.is_vacant) seed.peer = id;
+    return;
+  }
   seed.connection = make_connection(stranger_counters_);
   seed.connection->call(
       env_.transport,

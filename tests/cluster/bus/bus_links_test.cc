@@ -1,7 +1,9 @@
 // Links that begin, carry, break and come back.
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "tests/cluster/bus/bus_world.h"
+#include "tests/fails_with.h"
 
 namespace quoris::bus {
 
@@ -304,6 +306,22 @@ TEST_CASE("bus: a seed is called until it is there, and again when it is lost", 
   world.run_ms(1100);
   CHECK(node.events.back() == "up node1 control");
   CHECK(node.bus.peers().size() == 1);
+}
+
+TEST_CASE("bus: a member that is also a seed is called once", "[bus]") {
+  fails_with("bus: a member is also called as a seed");
+  World world;
+  const std::vector<Member> members{member_of(1), member_of(2)};
+  world.add(1).bus.set_members(members);
+  TestNode& node = world.add(2);
+  node.bus.set_members(members);
+  node.bus.set_seeds({address_of(1)});
+  world.run_ms(2000);
+  CHECK(node.is_up(1));
+  const auto is_call = [](const PeerFacts& peer) {
+    return peer.link == LinkKind::control && !peer.began_here;
+  };
+  CHECK(std::ranges::count_if(world[1].asked, is_call) == 1);
 }
 
 TEST_CASE("bus: a link shows an IPv6 address in brackets, as addresses are read", "[bus]") {
