@@ -45,6 +45,9 @@ void RollCall::run(raft::Raft& raft, bool has_had_lease) {
   } else if (elapsed_us() >= kRollCallPauseUs) {
     for (const NodeNumber voter : raft.configuration().voters) call(voter, raft);
   }
+  for (auto& [number, voter] : voters_) {
+    if (links_.is_up(number, bus::LinkKind::control)) voter.connected_us = context_.now_us();
+  }
   if (is_waiting()) end_wait_if_due(raft);
   raft.set_vote_floor(vote_floor());
 }
@@ -86,6 +89,7 @@ void RollCall::on_message(NodeNumber from, const RollCallMessage& message, raft:
   if (state_ == State::over || !raft.configuration().is_voter(from)) return;
   Voter& voter = voters_[from];
   voter.committed = raft::LogBase{.index = message.index, .term = message.term};
+  voter.connected_us = context_.now_us();
   if (!message.wants_answer) voter.calls_left = 0;
   raft.set_vote_floor(vote_floor());
 }
@@ -131,9 +135,12 @@ raft::LogBase RollCall::vote_floor() const {
   if (is_waiting()) return kAboveAllLogs;
   raft::LogBase highest;
   if (QUORIS_PLANTED("restore: a vote ignores what others have committed")) return highest;
+  // A link that is being replaced must not open the way for an outdated log.
+  const uint64_t grace_us =
+      QUORIS_PLANTED("restore: a broken link lifts the floor") ? 0 : kRollCallUs;
   for (const auto& [number, voter] : voters_) {
     const raft::LogBase entry = voter.committed.value_or(raft::LogBase());
-    if (links_.is_up(number, bus::LinkKind::control) &&
+    if (context_.now_us() <= voter.connected_us + grace_us &&
         std::pair(entry.term, entry.index) > std::pair(highest.term, highest.index)) {
       highest = entry;
     }

@@ -38,6 +38,7 @@ class RollCall {
     BootNumber boot{0};  // of the process that is being asked
     unsigned calls_left = 0;
     uint64_t call_due_us = 0;
+    uint64_t connected_us = 0;  // when its link was last seen to work
     std::optional<raft::LogBase> committed{};
   };
 

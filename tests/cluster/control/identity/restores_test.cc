@@ -119,6 +119,17 @@ TEST_CASE("restores: a restored majority does not outvote a connected voter", "[
   cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
 }
 
+TEST_CASE("restores: a voter still counts just after its link has ended", "[control]") {
+  fails_with("restore: a broken link lifts the floor");
+  SnapshottedVoters cluster;
+  cluster.restore();
+  cluster.world.advance_ms(390);
+  cluster.intact.kill();
+  cluster.world.advance_ms(800);
+  CHECK_FALSE(cluster.has_leader());
+  cluster.world.until([&] { return cluster.has_leader(); }, 1'500, "the wait ends");
+}
+
 TEST_CASE("restores: the first lease waits for the start token", "[control]") {
   fails_with("restore: a lease precedes the token");
   SnapshottedVoters cluster;
