@@ -76,6 +76,23 @@ class Recovery(ToolTest):
         self.quoris("recover", "--new-cluster", "--complete", nodes.nodes[0].data,
                     says="16 are complete")
 
+    def test_emptied_seeds_create_no_cluster_beside_the_survivor(self):
+        survivor, *seeds = self.start_nodes("--partitions", "1", "--auto-split", "no")
+        for node in self.nodes.nodes:
+            node.kill()
+        self.quoris("recover", "--new-cluster", survivor.data)
+        flags = ("--bootstrap-expect", "2",
+                 *(word for seed in seeds for word in ("--seed", seed.cluster_address)))
+        for node in self.nodes.nodes:
+            node.seeds = ()
+        survivor.begin(*flags)
+        self.nodes.wait(lambda: len(survivor.members()) == 1, "the others are removed", 60)
+        for seed in seeds:
+            seed.wipe()
+            seed.begin(*flags)
+        self.nodes.wait(lambda: any("belongs to an existing cluster" in seed.tail()
+                                    for seed in seeds), "the seeds wait", 60)
+
     def test_missing_partitions_need_consent(self):
         node, *_ = self.start_nodes("--partitions", "16")
         node.kill()

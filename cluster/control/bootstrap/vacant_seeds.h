@@ -1,4 +1,5 @@
-// VacantSeeds: the configured seeds at which no member runs, once members have been forgotten.
+// VacantSeeds: the configured seeds at which no member runs, once members have been forgotten, or
+// removed by a recovery.
 //
 // If all seeds returned with empty disks, they would create a second cluster. Members prevent that
 // by calling them, as they call a member that is down (seed_bootstrap.h).

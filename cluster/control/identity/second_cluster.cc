@@ -31,6 +31,8 @@ topology::SetSetting retire_cluster_id(const topology::ClusterMap& map) {
           .value = ids.substr(0, kFormerIdsMax * (topology::kIdSize + 1))};
 }
 
+bool was_recovered(const topology::ClusterMap& map) { return !former_cluster_ids(map).empty(); }
+
 std::optional<bus::Notice> SecondCluster::refuse_former_member(const bus::PeerFacts& peer) {
   // A node without a number, such as one in quarantine, serves nothing.
   if (peer.node.number == topology::kNoNode || !topology::is_id(peer.cluster_id) ||

@@ -15,6 +15,8 @@ namespace quoris::control {
 // Adds the map's id to its former ones, before a recovery replaces it.
 [[nodiscard]] topology::SetSetting retire_cluster_id(const topology::ClusterMap& map);
 
+[[nodiscard]] bool was_recovered(const topology::ClusterMap& map);
+
 class SecondCluster {
  public:
   SecondCluster(const Context& context, PeerDirectory& peers) : context_(context), peers_(peers) {}

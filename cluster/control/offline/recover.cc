@@ -320,7 +320,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   print(fmt::format("Done: the cluster {} has a new id, {}. Nodes of the old one are refused.",
                     map->name, map->id));
   print("Recover ONE node only: two would form two clusters. Start it as usual, then the");
-  print("others with empty data directories and --seed.");
+  print("others with empty data directories, and with this node among their seeds.");
   return ok();
 }
 
