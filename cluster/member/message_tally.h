@@ -100,6 +100,7 @@ class MessageTally {
 
   std::map<NodeNumber, Outgoing> outgoing_;
   std::map<Process, Incoming> incoming_;
+  bool has_seen_map_ = false;
   bool has_loss_ = false;
   bool has_subscribers_ = false;
   uint64_t since_us_ = 0;  // every subscription has begun since, or has been told of a loss since

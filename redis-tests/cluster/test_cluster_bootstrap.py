@@ -27,6 +27,17 @@ class SameSeeds(ClusterTest):
             self.assertIn("LOADING", node.reply("GET", "key"))
             self.assertNotIn("cluster: created", node.output())
 
+    def test_a_subscriber_from_before_the_join_is_disconnected(self):
+        self.nodes = self.cluster(1, "--pubsub-disconnect-on-loss", "yes")
+        seed, joiner = self.nodes.nodes[0], self.nodes.add()
+        seed.hold()
+        joiner.begin()
+        self.wait_for_log(joiner, "listening on")
+        with joiner.client() as subscriber:
+            subscriber.call("SUBSCRIBE", "news")
+            seed.release()
+            self.assertEqual(subscriber.read_to_end(), b"")
+
     def test_a_cluster_needs_every_seed_and_a_wiped_node_waits_for_it(self):
         first, second, third = self.make(3, seeds=3, host="localhost")
         first.begin()
