@@ -103,6 +103,16 @@ uint64_t mount_number(dev_t device) {
   return 0;
 }
 
+// A copy that replaces a deleted file often gets its inode number, but never its time of birth.
+uint64_t birth_number(int file) {
+  struct statx state = {};
+  if (statx(file, "", AT_EMPTY_PATH, STATX_BTIME, &state) != 0 ||
+      (state.stx_mask & STATX_BTIME) == 0) {
+    return 0;
+  }
+  return mix_bits(static_cast<uint64_t>(state.stx_btime.tv_sec)) ^ state.stx_btime.tv_nsec;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, mode_t mode) {
@@ -125,7 +135,8 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
   if (page == MAP_FAILED) return failed();
   handle_bus_errors();
   const uint64_t origin =
-      mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev));
+      mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev)) ^
+      birth_number(file.get());
   return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, bytes, origin));
 }
 
