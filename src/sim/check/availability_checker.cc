@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cluster/control/identity/roll_call.h"
 #include "sim/check/progress_checker.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
@@ -69,6 +70,16 @@ bool AvailabilityChecker::has_majority(const Operation& operation) {
   // Without a leader there are no leases.
   const raft::Configuration* configuration = newest_configuration(world());
   if (configuration == nullptr || !has_quorum(configuration->voters)) return false;
+  // After a power cut, a voter withholds its vote for a limited time while another one is missing.
+  const auto withholds_vote = [&](NodeNumber node) {
+    Machine* const machine = machine_of(world(), node);
+    return machine != nullptr && machine->control() != nullptr &&
+           machine->control()->roll_call().is_waiting();
+  };
+  if (leader_of(world()) == nullptr && !std::ranges::all_of(configuration->voters, is_reached) &&
+      std::ranges::any_of(configuration->voters, withholds_vote)) {
+    return false;
+  }
   return std::ranges::all_of(operation.actions, [&](const Action& action) {
     const PartitionIndex partition = map->partition_of(slot_of_target(world(), action.target));
     const topology::Partition& entry = map->partitions[raw(partition)];
