@@ -25,6 +25,7 @@ TEST_CASE("availability: resending clients fail only with a planted bug", "[sim]
   check_fails_only_with(
       {{"dismissal: a pipeline is cut"},
        {"dismissal: a reset overtakes the replies"},
+       {"dismissal: a running pop is withdrawn", {.count = 100, .likely = 26}},
        {"dismissal: the switch is announced at once"},
        {"dismissal: a slow handover is announced after 500 ms", {.count = 60, .likely = 10}}},
       options_of({"--search", "--scenario", "resending-clients", "--time", "12"}),

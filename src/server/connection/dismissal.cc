@@ -180,7 +180,8 @@ void Dismissal::stop_commands(Session& session, Entry& entry) {
 
 bool Dismissal::close_if_answered(Session& session) {
   if (session.is_blocked()) {
-    if (session.blocked().is_taking) return false;
+    if (session.blocked().is_taking && !QUORIS_PLANTED("dismissal: a running pop is withdrawn"))
+      return false;
     session.blocked().muted = true;
     connections_.clients().unblock(session, UnblockReason::client_timeout);
   }
