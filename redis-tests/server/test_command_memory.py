@@ -96,8 +96,8 @@ class CommandTable(Limited):
                      if name in ("sort", "sort_ro", "copy", "dump")]
         filled, size, never_valid = None, 0, {name for name, _, _ in commands}
         for name, group, arguments in sorted(commands, key=lambda command: command[1]):
-            if group == "stream":
-                filled = None  # the last command may have removed its group
+            if group in ("stream", "ft"):
+                filled = None  # the last command may have removed its group or index
             for form in extreme_forms(arguments, functools.partial(usual, name)):
                 if filled != group or (client.call("MEMORY", "USAGE", "k") or 0) < size * 0.9:
                     fill(client, group)
