@@ -73,7 +73,8 @@ void RollCall::call(NodeNumber number, const raft::Raft& raft) {
   const uint64_t now_us = context_.now_us();
   if (voter.calls_left == 0 || now_us < voter.call_due_us) return;
   voter.call_due_us = now_us + (kRollCallPauseUs << (kRollCallsMax - voter.calls_left));
-  --voter.calls_left;
+  // The last call is repeated during a long wait, because all earlier ones may have been lost.
+  if (voter.calls_left > 1 || !is_waiting()) --voter.calls_left;
   send(number, raft, true);
 }
 

@@ -1,4 +1,5 @@
 // Voters whose directories go back in time: docs/internals/restores.md.
+#include <array>
 #include <catch2/catch.hpp>
 #include <map>
 
@@ -95,6 +96,16 @@ TEST_CASE("restores: the wait for a dead voter ends", "[control]") {
   cluster.world.advance_ms(is_doubtful ? 29'900 : 990);
   CHECK_FALSE(cluster.has_leader());
   cluster.world.until([&] { return cluster.has_leader(); }, 1'000, "a leader");
+}
+
+TEST_CASE("restores: lost calls do not make the wait last", "[control]") {
+  SnapshottedVoters cluster;
+  REQUIRE(cluster.intact.member().fault(std::to_array<std::string_view>({"DROP", "100"})));
+  cluster.restore(true);
+  cluster.world.advance_ms(8'000);
+  REQUIRE_FALSE(cluster.has_leader());
+  REQUIRE(cluster.intact.member().fault(std::to_array<std::string_view>({"CLEAR"})));
+  cluster.world.until([&] { return cluster.has_newer(0); }, 4'000, "the intact log wins");
 }
 
 TEST_CASE("restores: an emptied voter is not awaited", "[control]") {
