@@ -144,7 +144,7 @@ class EachShape:
         for site in self.standby, self.source:
             self.install(QUORIS, site, site.nodes[:2])
         disks = json.loads(self.source.nodes[0].ask("STATUS", "DISKS"))["nodes"]
-        self.assertEqual([disk["id"] for disk in disks],
+        self.assertEqual(sorted(disk["id"] for disk in disks),
                          ["n1", "n2"] if self.VERSION == "0.4.0" else ["n1", "n2", "n3"])
         for index in 0, 2, 2, 0:
             self.switch_over(self.source.nodes[index])
