@@ -83,12 +83,7 @@ void MessageTally::set_has_subscribers(bool has_subscribers, uint64_t now_us) {
 }
 
 void MessageTally::on_map(const topology::ClusterMap& map, NodeNumber self) {
-  // Nobody has addressed messages to this node before it joined.
-  const topology::Member* const own = map.find(self);
-  if (!std::exchange(has_seen_map_, true) && own != nullptr &&
-      topology::start_count(own->boot) <= 1 && map.members.size() > 1) {
-    has_loss_ = true;
-  }
+  if (std::exchange(has_just_joined_, false)) has_loss_ = true;
   for (const topology::Member& member : map.members) {
     if (member.number == self || !may_publish(member)) continue;
     incoming_[{member.number, MessageOrder::short_boot(member.boot)}].is_watched = true;

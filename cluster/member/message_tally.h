@@ -56,6 +56,9 @@ class MessageTally {
   // A loss from before the first subscriber is not reported.
   void set_has_subscribers(bool has_subscribers, uint64_t now_us);
 
+  // Makes the next on_map() report a loss: nobody has addressed this node before it joined.
+  void note_joining() { has_just_joined_ = true; }
+
   // Watches the members' processes. REQUIRES: the map is current, and all members send tallies.
   void on_map(const topology::ClusterMap& map, NodeNumber self);
   // Watches no process any more, because a member of an older release sends no final tally.
@@ -100,7 +103,7 @@ class MessageTally {
 
   std::map<NodeNumber, Outgoing> outgoing_;
   std::map<Process, Incoming> incoming_;
-  bool has_seen_map_ = false;
+  bool has_just_joined_ = false;
   bool has_loss_ = false;
   bool has_subscribers_ = false;
   uint64_t since_us_ = 0;  // every subscription has begun since, or has been told of a loss since
