@@ -3,7 +3,7 @@
 //
 // The member doesn't vote until it has heard a leader, all voters have answered, or a timeout has
 // passed. Until its first lease, it then votes only for logs that reach the commit position of
-// every connected voter. A node that soon hears a leader sends nothing.
+// every voter that is connected, or just was. A node that soon hears a leader sends nothing.
 // docs/internals/restores.md.
 #pragma once
 
