@@ -91,6 +91,7 @@ void MessageTally::on_map(const topology::ClusterMap& map, NodeNumber self) {
 }
 
 void MessageTally::unwatch() {
+  has_just_joined_ = false;
   for (auto& [process, incoming] : incoming_) incoming.is_watched = false;
 }
 
