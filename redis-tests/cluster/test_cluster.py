@@ -42,7 +42,7 @@ class Failures(ClusterTest):
 
     def new_leader_of(self, cluster, old, fail, heal, more_s=0.0):
         """Fails the leader; whoever leads then, when all others say that the old one is DOWN."""
-        term = old.settled_term()
+        term = old.led_term()
         others = cluster.others(old)
         fail()
         cluster.wait(lambda: cluster.new_leader(others, term), "a new leader", FAILOVER_S + more_s)
@@ -233,7 +233,7 @@ class Idle(ClusterTest):
 class Shrinking(Failures):
     def test_nodes_leave_a_follower_then_the_leader(self):
         cluster = self.cluster(4)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         for leaving, members in ((cluster.others(leader)[0], 3), (leader, 2)):
             leaving.is_wanted = False
             self.assertIn(leaving.ask("CLUSTER", "LEAVE"), ("OK", None))
@@ -243,11 +243,12 @@ class Shrinking(Failures):
             cluster.wait_agreed(members, LEAVE_S)
             for node in cluster.up:
                 self.assertIsNone(node.state_of(leaving.name))
-            self.assertRegex(cluster.leader().output(), f"{leaving.name} .*is no longer a member")
+            self.assertRegex(cluster.wait_leader().output(),
+                             f"{leaving.name} .*is no longer a member")
 
     def test_a_dead_one_is_removed_and_does_not_come_back(self):
         cluster = self.cluster(3)
-        dead = cluster.others(cluster.leader())[0]
+        dead = cluster.others(cluster.wait_leader())[0]
         other = cluster.others(dead)[0]
         with other.client() as client:
             self.assertIn(b"is not down", client.ask("CLUSTER", "REMOVE", dead.name).value)
@@ -263,7 +264,7 @@ class Shrinking(Failures):
 class Failing(Failures):
     def test_the_leader_is_killed_and_returns_without_flags(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
+        old = cluster.wait_leader()
         before = {member["name"]: member for member in old.members().values()}[old.name]
         self.new_leader_of(cluster, old, old.kill, lambda: old.begin(bare=True))
         after = {member["name"]: member for member in old.members().values()}[old.name]
@@ -273,18 +274,18 @@ class Failing(Failures):
 
     def test_a_follower_is_killed_and_the_leader_stays(self):
         cluster = self.cluster(3)
-        leader = cluster.leader()
-        term, victim = leader.settled_term(), cluster.others(leader)[0]
+        leader = cluster.wait_leader()
+        term, victim = leader.led_term(), cluster.others(leader)[0]
         victim.kill()
         cluster.wait(lambda: cluster.all_say(victim.name, "DOWN"), "it is down", DOWN_S)
         victim.begin(bare=True)
         self.assertEqual(cluster.wait_agreed(3), leader)
-        self.assertEqual(leader.settled_term(), term)
+        self.assertEqual(leader.led_term(), term)
 
     def test_two_of_five_are_killed_the_leader_among_them(self):
         cluster = self.cluster(5, *SHARDED)
-        old = cluster.leader()
-        term, other = old.settled_term(), cluster.others(old)[0]
+        old = cluster.wait_leader()
+        term, other = old.led_term(), cluster.others(old)[0]
         left = cluster.others(old, other)
         old.kill()
         other.kill()
@@ -296,13 +297,13 @@ class Failing(Failures):
 
     def test_a_leader_that_is_held_still_is_replaced_and_follows_later(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
+        old = cluster.wait_leader()
         self.new_leader_of(cluster, old, old.hold, old.release)
 
     def test_a_clean_stop_hands_over(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
-        term, others = old.settled_term(), cluster.others(old)
+        old = cluster.wait_leader()
+        term, others = old.led_term(), cluster.others(old)
         self.assertEqual(old.terminate(), 0)
         cluster.wait(lambda: cluster.new_leader(others, term), "another leads already",
                      HANDED_OVER_S)
@@ -313,18 +314,18 @@ class Failing(Failures):
     def test_all_are_killed_at_once_and_go_on(self):
         cluster = self.cluster(3)
         identity = cluster.nodes[0].info("cluster")["cluster_id"]
-        term = cluster.leader().settled_term()
+        term = cluster.wait_leader().led_term()
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
             node.begin(bare=True)
         leader = cluster.wait_agreed(3)
-        self.assertGreater(leader.settled_term(), term)
+        self.assertGreater(leader.led_term(), term)
         self.assertEqual(leader.info("cluster")["cluster_id"], identity)
 
     def test_leadership_is_handed_over_by_command(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
+        old = cluster.wait_leader()
         new = cluster.others(old)[1]
         self.assertEqual(old.ask("CLUSTER", "FAILOVER", new.name), "OK")
         cluster.wait(lambda: cluster.leader() == new, "the chosen one leads", FAILOVER_S)
@@ -335,7 +336,7 @@ class Faults(Failures):
 
     def test_a_leader_that_is_partitioned_steps_down(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
+        old = cluster.wait_leader()
         others = cluster.others(old)
 
         def heal():
@@ -348,14 +349,14 @@ class Faults(Failures):
 
     def test_a_leader_that_hears_nothing_is_replaced(self):
         cluster = self.cluster(3)
-        old = cluster.leader()
+        old = cluster.wait_leader()
         self.new_leader_of(cluster, old, lambda: self.assertEqual(old.ask("FAULT", "FAIL"), "OK"),
                            lambda: self.assertEqual(old.ask("FAULT", "RECOVER"), "OK"))
 
     def test_a_follower_that_hears_nothing_deposes_nobody(self):
         cluster = self.cluster(3)
-        leader = cluster.leader()
-        term, deaf = leader.settled_term(), cluster.others(leader)[0]
+        leader = cluster.wait_leader()
+        term, deaf = leader.led_term(), cluster.others(leader)[0]
         others = cluster.others(deaf)
         self.assertEqual(deaf.ask("FAULT", "FAIL"), "OK")
         cluster.wait(lambda: cluster.all_say(deaf.name, "DOWN", others), "it is down", DOWN_S)
@@ -363,12 +364,12 @@ class Faults(Failures):
                      FAILOVER_S)
         self.assertEqual(deaf.ask("FAULT", "RECOVER"), "OK")
         self.assertEqual(cluster.wait_agreed(3), leader)
-        self.assertEqual(leader.settled_term(), term)
+        self.assertEqual(leader.led_term(), term)
 
     def test_a_lossy_link_costs_nobody_his_place(self):
         cluster = self.cluster(3)
-        leader = cluster.leader()
-        term, probes = leader.settled_term(), int(leader.gossip()["gossip_probes"])
+        leader = cluster.wait_leader()
+        term, probes = leader.led_term(), int(leader.gossip()["gossip_probes"])
         for node in cluster.nodes:
             self.assertEqual(node.ask("FAULT", "DROP", "5"), "OK")
             self.assertEqual(node.ask("FAULT", "DELAY", "5", "20"), "OK")
@@ -378,7 +379,7 @@ class Faults(Failures):
             self.assertEqual(node.gossip()["gossip_declared_down"], "0")
             self.assertEqual(node.ask("FAULT", "CLEAR"), "OK")
         self.assertEqual(cluster.wait_agreed(3), leader)
-        self.assertEqual(leader.settled_term(), term)
+        self.assertEqual(leader.led_term(), term)
 
 
 class Network(Failures):
@@ -386,7 +387,7 @@ class Network(Failures):
 
     def test_a_leader_that_is_cut_off_is_replaced_and_follows_later(self):
         cluster = self.networked_cluster(3)
-        network, old = cluster.network, cluster.leader()
+        network, old = cluster.network, cluster.wait_leader()
 
         def heal():
             cluster.wait(lambda: old.raft()["raft_role"] != "leader", "it steps down", STEPS_DOWN_S)
@@ -398,7 +399,7 @@ class Network(Failures):
 
     def test_links_do_not_wait_for_tcp_after_a_long_cut(self):
         cluster = self.networked_cluster(5)
-        running, restarted = cluster.others(cluster.leader())[:2]
+        running, restarted = cluster.others(cluster.wait_leader())[:2]
         restarted.kill()
         for node in (running, restarted):
             cluster.network.cut(node.place)
@@ -410,8 +411,8 @@ class Network(Failures):
 
     def test_a_minority_of_five_is_cut_off_with_the_leader(self):
         cluster = self.networked_cluster(5)
-        old = cluster.leader()
-        term, other = old.settled_term(), cluster.others(old)[0]
+        old = cluster.wait_leader()
+        term, other = old.led_term(), cluster.others(old)[0]
         left = cluster.others(old, other)
         for node in (old, other):
             for far in left:
@@ -436,7 +437,7 @@ class Network(Failures):
 
     def lose_one_way(self, lose):
         cluster = self.networked_cluster(3)
-        network, old = cluster.network, cluster.leader()
+        network, old = cluster.network, cluster.wait_leader()
         others = cluster.others(old)
 
         def fail():
@@ -451,8 +452,8 @@ class Network(Failures):
 
     def test_two_that_cannot_talk_to_each_other_are_alive_by_the_third(self):
         cluster = self.networked_cluster(3)
-        leader = cluster.leader()
-        term, (one, other) = leader.settled_term(), cluster.others(leader)
+        leader = cluster.wait_leader()
+        term, (one, other) = leader.led_term(), cluster.others(leader)
         probes = {node: int(node.gossip()["gossip_help_asked"]) for node in (one, other)}
         cluster.network.lose(one.place, other.place)
         cluster.network.lose(other.place, one.place)
@@ -462,12 +463,12 @@ class Network(Failures):
             self.assertEqual(node.gossip()["gossip_declared_down"], "0")
         cluster.network.mend_between(one.place, other.place)
         self.assertEqual(cluster.wait_agreed(3), leader)
-        self.assertEqual(leader.settled_term(), term)
+        self.assertEqual(leader.led_term(), term)
 
     def test_a_bad_network_costs_nobody_his_place_and_a_dead_one_the_leader_his(self):
         cluster = self.networked_cluster(3, namespaces.why_no_netem)
-        network, old = cluster.network, cluster.leader()
-        term, probes = old.settled_term(), int(old.gossip()["gossip_probes"])
+        network, old = cluster.network, cluster.wait_leader()
+        term, probes = old.led_term(), int(old.gossip()["gossip_probes"])
         for node in cluster.nodes:
             network.disturb(node.place, *BAD_NETWORK)
 
@@ -482,7 +483,7 @@ class Network(Failures):
         cluster.wait(lambda: all(node.raft()["raft_lease_left_ms"] != "0"
                                  for node in cluster.nodes), "all have a lease", SENT_AGAIN_S)
         self.assertEqual(cluster.wait_agreed(3), old)
-        self.assertEqual(old.settled_term(), term)
+        self.assertEqual(old.led_term(), term)
 
         def heal():
             for node in cluster.nodes:
@@ -551,7 +552,7 @@ class Refusals(ClusterTest):
 
     def test_a_member_that_lost_its_disk_is_let_in_under_a_new_number(self):
         cluster = self.cluster(3)
-        lost = next(node for node in cluster.others(cluster.leader()) if node.seeds)
+        lost = next(node for node in cluster.others(cluster.wait_leader()) if node.seeds)
         number = int(lost.info("cluster")["cluster_node_number"])
         lost.kill()
         lost.wipe()
@@ -565,7 +566,7 @@ class Refusals(ClusterTest):
 
     def test_a_copy_of_a_running_member_is_kept_out(self):
         cluster = self.cluster(3)
-        original = cluster.others(cluster.leader())[0]
+        original = cluster.others(cluster.wait_leader())[0]
         copy = cluster.add(name="copy")
         shutil.copytree(original.data, copy.data)
         ports = ("--port", str(copy.port), "--cluster-port", str(copy.cluster_port))
@@ -635,7 +636,7 @@ class Refusals(ClusterTest):
 
     def test_a_secret_is_changed_at_all_nodes_at_once(self):
         cluster = self.cluster(3, "--cluster-secret", "old")
-        node = cluster.others(cluster.leader())[0]
+        node = cluster.others(cluster.wait_leader())[0]
         node.kill()
         node.begin("--cluster-secret", "guessed", bare=True)
         cluster.wait(lambda: re.search("Refused by .*secret", node.output()), "refused", JOIN_S)
@@ -711,7 +712,7 @@ class Outside(ClusterTest):
     """Clients and tools."""
 
     def test_a_client_at_the_cluster_port_gets_a_civil_answer(self):
-        node = self.cluster(1).leader()
+        node = self.cluster(1).wait_leader()
         with Client((node.host, node.cluster_port)) as client:
             self.assertEqual(client.ask("PING").value, b"PONG")
             self.assertEqual(client.ask("PING", "words").value, b"words")
@@ -722,7 +723,7 @@ class Outside(ClusterTest):
     def test_redis_cli_shows_the_nodes(self):
         need_oracle()
         cluster = self.cluster(3)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         shown = {}
         for node in cluster.nodes:
             for protocol in ("-2", "-3"):

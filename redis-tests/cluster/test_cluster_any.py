@@ -108,7 +108,7 @@ class Owing(ClusterTest):
 
     def test_two_nodes_without_a_link_serve_all_keys_by_way_of_a_third(self):
         cluster = self.cluster(3, *SHARDED)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         followers = cluster.others(leader)
         names = [f"key{number}" for number in range(40)]
         for pair in (followers, [leader, followers[0]]):

@@ -74,7 +74,7 @@ class Stops(Ends):
 
     def test_a_stop_is_quick_where_the_leader_is_silent(self):
         cluster = self.cluster(3)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         leader.hold()
         self.stop_in_time(cluster.others(leader)[0])
         self.stop_in_time(cluster.others(leader)[0])
@@ -162,7 +162,7 @@ class FailingDisk(Ends):
 
     def test_others_take_over_until_it_is_well(self):
         cluster = self.start_sharded()
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         for node in (cluster.others(leader)[0], leader):
             counters = self.count(cluster)
             self.fill_disk(cluster, node, counters)
@@ -173,9 +173,9 @@ class FailingDisk(Ends):
 
     def test_one_that_is_cut_off_as_well_refuses_its_clients(self):
         cluster = self.start_sharded()
-        node = cluster.others(cluster.leader())[0]
+        node = cluster.others(cluster.wait_leader())[0]
         node.power.fail("write", errno.ENOSPC)
-        cluster.leader().reply("SET", "noticed", "1")  # all nodes have a copy to write
+        cluster.wait_leader().reply("SET", "noticed", "1")  # all nodes have a copy to write
         cluster.wait(lambda: self.leads(cluster, node) == 0, "others lead all", GIVEN_UP_S)
         cluster.cut_off(node)
         node.power.heal()

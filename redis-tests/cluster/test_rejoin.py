@@ -63,7 +63,7 @@ class Rejoin(ClusterTest):
 
     def test_a_member_on_an_older_copy_of_its_directory_rejoins(self):
         cluster = self.filled_cluster()
-        node = cluster.others(cluster.leader())[0]
+        node = cluster.others(cluster.wait_leader())[0]
         node.kill()
         shutil.copytree(node.data, node.data + ".older")
         for _ in range(2):

@@ -110,7 +110,7 @@ class Healthy(BatchedReadsTest):
 class Failover(BatchedReadsTest):
     def test_no_error_and_the_same_order_while_a_node_dies(self):
         cluster = start_cluster(self.addCleanup)
-        leader = cluster.leader()
+        leader = cluster.wait_leader()
         victim = cluster.others(leader)[0]
         with leader.client() as client:
             client.call(*mset(0))

@@ -375,7 +375,7 @@ class Failures(Clients, ClusterTest):
 
     def test_a_frozen_node_holds_its_writes_and_its_monitor_learns_of_the_gap(self):
         cluster = self.cluster(3)
-        first = cluster.leader()
+        first = cluster.wait_leader()
         second, third = cluster.others(first)
         key, client = key_at(cluster, first), self.connect(third)
         client.call("PING")

@@ -165,7 +165,7 @@ class Offsets(unittest.TestCase):
 
     def check_offsets(self, cluster):
         master = cluster.master()
-        member = next(node for node in cluster.others(master) if node is not cluster.leader())
+        member = cluster.others(master, cluster.wait_leader())[0]
         bystander = next(node for node in cluster.others(master) if node is not member)
 
         def offsets():

@@ -217,6 +217,11 @@ class Node(Server):
         """What this node says of another, or of itself; None: it is no member."""
         return next((state for other, state in self.states() if other == name), None)
 
+    def led_term(self):
+        """The term that it leads, also while an entry is under way; None: it doesn't lead."""
+        raft = self.raft()
+        return int(raft["raft_term"]) if raft.get("raft_role") == "leader" else None
+
     def settled_term(self):
         """The term that it leads, knowing all that was ever committed; None: it doesn't.
 
@@ -281,6 +286,10 @@ class Cluster:
             return None
         leaders = [node for node in nodes if node.settled_term() is not None]
         return leaders[0] if len(leaders) == 1 else None
+
+    def wait_leader(self):
+        """As leader(), which is also None for a moment whenever the map changes."""
+        return self.wait(self.leader, "they agree on a leader", RETURN_S)
 
     def new_leader(self, among, after):
         """The first of these that leads, settled, in a later term: (node, term) or None."""

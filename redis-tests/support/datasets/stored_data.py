@@ -255,7 +255,7 @@ def split_without_one(nodes):
     """Kills a node in the sealed epoch, so that it never forks."""
     nodes.wait_settled()
     primary = nodes.sequencer()
-    victim = nodes.others(primary, nodes.leader())[0]
+    victim = nodes.others(primary, nodes.wait_leader())[0]
     for node in nodes.others(primary):
         node.call("FAULT", "DELAY", 100, "TO", primary.name)
     with primary.client() as client:
