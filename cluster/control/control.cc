@@ -67,7 +67,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       forming_(context_, peers_, status_, config.shares_data),
       bootstrap_(context_, self_, map_, links_, peers_, forming_, config),
       copy_check_(std::make_unique<CopyCheck>(context_, config.bind_host)),
-      roll_call_(std::make_unique<RollCall>(context_, links_, peers_, config.is_doubtful)),
+      roll_call_(std::make_unique<RollCall>(context_, links_, peers_)),
       fork_alarm_(std::make_unique<ForkAlarm>(context_)) {
   announcer_.set_host_identity(config.host);
   announcer_.set_declaration(config.declaration);

@@ -78,6 +78,7 @@ Result<std::optional<NodeFile>> read_node_file(Disk& disk, const std::string& di
   if (!good) return Error{Errc::corrupt, path + ": a number is missing or out of range"};
   file.number = NodeNumber{number};
   file.boot = BootNumber{boot};
+  if (take(*record, "doubtful-boot", boot)) file.doubtful_boot = BootNumber{boot};
   if (!take(*record, "rejoined-at", file.rejoined_at_s)) file.rejoined_at_s = 0;
   file.has_old_files = record->find("old-files") != nullptr;
   for (const auto& [name, value] : record->fields) {
@@ -111,6 +112,7 @@ Status write_node_file(Disk& disk, const std::string& directory, const NodeFile&
   record.add("partitions", uint64_t{file.partitions});
   for (const HostPort& contact : file.contacts) record.add("contact", format_host_port(contact));
   for (const uint64_t token : file.tokens) record.add("token", token);
+  if (raw(file.doubtful_boot) != 0) record.add("doubtful-boot", raw(file.doubtful_boot));
   if (file.rejoined_at_s != 0) record.add("rejoined-at", file.rejoined_at_s);
   if (file.has_old_files) add("old-files", "yes");
   return persistence::replace_record(disk, directory, kNodeFileName, kKind, record);

@@ -36,6 +36,7 @@ struct NodeFile {
   std::vector<HostPort> contacts;  // seeds, and members when it was written
   std::string promised_to{};       // see seed_bootstrap.h; stored only until the node is a member
   std::vector<uint64_t> tokens{};  // of the last starts; see topology/starts.h
+  BootNumber doubtful_boot{0};     // the last doubtful start that the map doesn't have yet, or 0
   uint64_t rejoined_at_s = 0;      // wall time of the last rejoin
   bool has_old_files = false;      // a rejoin has yet to move them (identity/set_aside.h)
 

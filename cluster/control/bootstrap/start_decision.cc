@@ -94,6 +94,16 @@ NodeFile apply_flags(NodeFile file, const StartConfig& config, const std::string
   return file;
 }
 
+// A restart hides the signs of a restore, so the doubt is stored until a leader has seen the node.
+BootNumber last_doubtful_boot(const NodeFile& file, const topology::Member* own,
+                              const StartConfig& config) {
+  if (own == nullptr) return BootNumber{0};
+  if (config.is_doubtful) return file.boot;
+  const bool is_over =
+      own->boot >= file.doubtful_boot || QUORIS_PLANTED("restore: a restart ends the doubt");
+  return is_over ? BootNumber{0} : file.doubtful_boot;
+}
+
 }  // namespace
 
 Result<StartDecision> decide_start(Self self, const StoredNode& stored,
@@ -122,6 +132,7 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   self.has_outrun_tokens = own != nullptr && known_map.members.size() > 1 &&
                            raw(self.file.boot) >= raw(own->boot) + bus::kStartTokensMax &&
                            !QUORIS_PLANTED("restore: many starts hide a copy");
+  self.file.doubtful_boot = last_doubtful_boot(self.file, own, config);
   self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
   // The other members may not know a new secret.
   const bool is_alone = stored.map.is_founded() && known_map.members.size() <= 1;

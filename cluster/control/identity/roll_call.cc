@@ -116,7 +116,8 @@ bool RollCall::is_missing(NodeNumber voter) const {
 }
 
 void RollCall::end_wait_if_due(const raft::Raft& raft) {
-  const bool is_doubtful = (is_doubtful_ || context_.self.has_outrun_tokens) &&
+  const Self& self = context_.self;
+  const bool is_doubtful = (raw(self.file.doubtful_boot) != 0 || self.has_outrun_tokens) &&
                            !QUORIS_PLANTED("restore: a doubtful node votes after a second");
   const std::vector<NodeNumber>& voters = raft.configuration().voters;
   const auto missing =

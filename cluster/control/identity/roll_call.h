@@ -17,8 +17,8 @@ namespace quoris::control {
 
 class RollCall {
  public:
-  RollCall(const Context& context, const bus::Links& links, PeerDirectory& peers, bool is_doubtful)
-      : context_(context), links_(links), peers_(peers), is_doubtful_(is_doubtful) {}
+  RollCall(const Context& context, const bus::Links& links, PeerDirectory& peers)
+      : context_(context), links_(links), peers_(peers) {}
 
   // Called when the bus starts.
   void begin() { began_us_ = context_.now_us(); }
@@ -53,7 +53,6 @@ class RollCall {
   const Context& context_;
   const bus::Links& links_;
   PeerDirectory& peers_;
-  bool is_doubtful_;
   bool has_logged_ = false;
   State state_ = State::waiting;
   std::optional<uint64_t> began_us_;

@@ -74,6 +74,15 @@ struct SnapshottedVoters {
       REQUIRE(node.start());
     }
   }
+
+  void restart_restored() {
+    for (const auto& [index, files] : snapshots) {
+      TestNode& node = world.node(index);
+      node.kill();
+      node.config.is_doubtful = false;
+      REQUIRE(node.start());
+    }
+  }
 };
 
 TEST_CASE("restores: doubtful voters wait for the intact one", "[control]") {
@@ -86,6 +95,27 @@ TEST_CASE("restores: doubtful voters wait for the intact one", "[control]") {
   REQUIRE_FALSE(cluster.has_leader());
   REQUIRE(cluster.intact.start());
   cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
+}
+
+TEST_CASE("restores: a restart during the wait keeps the doubt", "[control]") {
+  fails_with("restore: a restart ends the doubt");
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  cluster.restore(true);
+  cluster.world.advance_ms(5'000);
+  cluster.restart_restored();
+  cluster.world.advance_ms(20'000);
+  REQUIRE_FALSE(cluster.has_leader());
+}
+
+TEST_CASE("restores: a leader ends the doubt", "[control]") {
+  SnapshottedVoters cluster;
+  cluster.restore(true);
+  cluster.settle();
+  cluster.world.advance_ms(2'000);
+  cluster.intact.kill();
+  cluster.restart_restored();
+  cluster.world.until([&] { return cluster.has_leader(); }, 3'000, "a leader");
 }
 
 TEST_CASE("restores: the wait for a dead voter ends", "[control]") {
