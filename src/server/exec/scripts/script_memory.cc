@@ -57,7 +57,10 @@ bool ScriptMemory::admit(const command::Command& command,
   constexpr uint64_t kBytesPerArgument = 128;  // each may become a mutation and an undo record
   const uint64_t bytes = total_length(arguments);
   unchecked_bytes_ += bytes + kBytesPerArgument * arguments.size();
-  if (!command.has(command::write)) sent_bytes_ += bytes;
+  if (!command.has(command::write)) {
+    sent_bytes_ += bytes;
+    has_published_ = has_published_ || command.may_change_data();
+  }
   // Scripts may pass the data limit, so beyond it even the smallest ones are checked.
   const bool grows = command.has(command::denyoom);
   const bool is_due = unchecked_bytes_ > kUncheckedScriptWrites ||
@@ -93,7 +96,8 @@ bool ScriptMemory::has_room_for_copies(const command::Command& command, uint64_t
       std::max<uint64_t>(storage.outbox().open_batch().size_bytes(),
                          std::min<uint64_t>(parts_.exec.undo().memory(), growth));
   // Messages without subscribers and repeated keys are dropped at once, which the heap shows.
-  const uint64_t copies = parts_.exec.sequenced() != nullptr ? 4 : 2;
+  // The heap already has two of a key's four copies.
+  const uint64_t copies = parts_.exec.sequenced() != nullptr && has_published_ ? 4 : 2;
   const uint64_t messages =
       parts_.runtime.replication() == nullptr ? 0 : copies * std::min(sent_bytes_, growth + bytes);
   MemoryGuard& memory = *parts_.command_memory;

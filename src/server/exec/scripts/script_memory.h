@@ -61,6 +61,7 @@ class ScriptMemory final : public MemoryGuard {
   uint64_t unchecked_bytes_ = 0;
   uint64_t sent_bytes_ = 0;        // of messages, and of the keys that a sequenced script reads
   uint64_t first_heap_bytes_ = 0;  // at the first check
+  bool has_published_ = false;
 };
 
 }  // namespace quoris::server
