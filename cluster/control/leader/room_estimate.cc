@@ -31,6 +31,7 @@ constexpr uint64_t kEvictedPercent = 50;
 
 // Less is within the estimate's error, and must not keep a full cluster from changing.
 constexpr uint64_t kUncheckedMoveBytes = 64 << 10;
+constexpr uint64_t kUncheckedMovesPerLimit = 1024;
 // Moves in a cluster with less data don't wait for reports.
 constexpr uint64_t kLittleDataBytes = 8 << 20;
 
@@ -192,7 +193,9 @@ std::optional<RoomShortage> RoomEstimate::shortage(const Node& node,
     data += sizes_[i];
     if (!node.held[i]) incoming += sizes_[i];
   }
-  if (incoming.memory < kUncheckedMoveBytes) return std::nullopt;
+  const uint64_t unchecked = std::clamp<uint64_t>(
+      node.report.memory_limit / kUncheckedMovesPerLimit, 1, kUncheckedMoveBytes);
+  if (incoming.memory < unchecked) return std::nullopt;
   const uint64_t memory = missing_memory(node.report, data, percent);
   if (memory > 0 && !mirrors_peer(node, planned, &RoomReport::memory_limit)) {
     return RoomShortage{.resource = topology::kLacksMemory, .bytes = memory};

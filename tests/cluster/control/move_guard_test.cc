@@ -60,6 +60,15 @@ TEST_CASE("move guard: a spare that is too small is passed over", "[control]") {
   CHECK_FALSE(is_closed(cluster.map, node(4)));
 }
 
+TEST_CASE("move guard: a small move counts at a small node", "[control]") {
+  Healing cluster("aaaa", 16);
+  fill_nodes(cluster, {.memory = 10'000, .unevictable = 10'000}, 125'000);
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK(cluster.holds(3));
+  CHECK_THAT(cluster.obstacle(), Contains("bytes of memory"));
+}
+
 TEST_CASE("move guard: a move leaves a receiver whose disk fills up", "[control]") {
   fails_with("healing: a move stays with a closed receiver");
   Healing cluster("aaaaa");
