@@ -53,8 +53,8 @@ FleetFaults::FleetFaults(const Scenario::Context& context, World& site, Fleet& f
                                              .nodes_at_start = options.nodes});
 }
 
-void FleetFaults::begin_burst() {
-  if (!driver_) return;
+uint64_t FleetFaults::begin_burst() {
+  if (!driver_) return 0;
   spares_logs_ = false;
   spares_members_ = false;
   fault_points_.set_paused(false);
@@ -66,6 +66,7 @@ void FleetFaults::begin_burst() {
     pending_.push_back(queue.schedule_at(fault.at_us, [this, fault] { play(fault); }));
   }
   pending_.push_back(queue.schedule(duration_us, [this] { end_burst(); }));
+  return queue.now_us() + duration_us;
 }
 
 void FleetFaults::spare_members() {

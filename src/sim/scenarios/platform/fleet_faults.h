@@ -17,8 +17,8 @@ class FleetFaults {
  public:
   FleetFaults(const Scenario::Context& context, World& site, Fleet& fleet);
 
-  // Does nothing in a run without faults.
-  void begin_burst();
+  // Does nothing in a run without faults. Returns until when fault points fire, at any site.
+  uint64_t begin_burst();
 
   // The rest of this burst has no fault after which a node may distrust its log. Beside a lost
   // volume, such a fault leaves a partition waiting for an operator.

@@ -166,6 +166,7 @@ class PlatformScenario final : public Scenario {
     ballast_.emplace(world(), sites_.front().clients.keys(), is_cache_);
     steps_.then([this] { ballast_->load(); });
     steps_.await([this] { return ballast_->is_loaded() ? "" : "the memory does not fill"; });
+    steps_.sleep(2 * kUsPerSecond);  // until the members have reported their new sizes
     if (is_cache_) steps_.then([this] { sites_.front().clients.fill_cache(); });
   }
 
@@ -208,7 +209,10 @@ class PlatformScenario final : public Scenario {
     }
     const PlatformAction& action = draw_action();
     rounds_.push_back(fmt::format("{}{}", action.scenario, is_at_standby ? " (standby)" : ""));
-    site.faults.begin_burst();
+    const uint64_t burst_end_us = site.faults.begin_burst();
+    if (context().options.has_fault_points) {
+      for (PlatformSite& each : sites_) each.fleet.note_faults_until(burst_end_us);
+    }
     if (standby_world_) site.faults.spare_logs();  // a lost write would cause a full sync
     std::invoke(action.queue, platform);
     check_recovery();
