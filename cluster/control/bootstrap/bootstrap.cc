@@ -262,9 +262,9 @@ Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) 
     return Error{
         Errc::invalid_argument,
         fmt::format(
-            "{} at {} belongs to another cluster than this data directory ({}, id {}): to join "
-            "that "
-            "cluster, start with an empty directory; to keep this one, start without --seed",
+            "{} at {} belongs to another cluster than this data directory ({}, id {}): to keep "
+            "this one and its data, start without --seed; to join that cluster, start with an "
+            "empty directory",
             who, report.address, map_.name, map_.id)};
   }
   if (!report.by_peer || (!is_trusted && !is_self)) return ok();

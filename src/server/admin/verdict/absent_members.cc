@@ -170,8 +170,12 @@ void add_absent_members(const member::ClusterView& view, const PlanStatus& shown
     // Without a majority the cluster does nothing, and the critical conditions have the remedy.
     if (state != member::DisplayState::down || verdict.is_unavailable) continue;
     added.next = outlook_of_dead(view, i, shown, verdict);
-    if (const ActiveCondition* const blocked = blame_absence_for(Condition::heal_blocked, verdict))
+    if (const ActiveCondition* blocked = blame_absence_for(Condition::heal_blocked, verdict)) {
       added.remedy = blocked->remedy;
+    } else if (members[i].departs && partitions_to_move(shown) > 0 &&
+               healing_obstacle(view, members[i], shown, verdict).empty()) {
+      added.remedy = "Wait for the rebuild, and stop no other node.";
+    }
   }
 }
 

@@ -1,7 +1,9 @@
 #include "server/admin/verdict/loss_conditions.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "base/units.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/losses.h"
@@ -41,8 +43,9 @@ void add_loss_conditions(const topology::ClusterMap& map, const SettingValues& v
   const bool is_tolerated = is_cache || losses.worst == topology::LossKind::log_tails;
   verdict.add(
       is_tolerated ? Condition::possible_loss_tolerated : Condition::possible_loss,
-      fmt::format("{} of {} partitions may have lost acknowledged writes, first at Unix time {}",
-                  losses.partitions, map.partitions.size(), losses.first_ms / 1'000));
+      fmt::format("{} of {} partitions may have lost acknowledged writes, first at {:%F %T} UTC",
+                  losses.partitions, map.partitions.size(),
+                  fmt::gmtime(static_cast<std::time_t>(losses.first_ms / kMsPerSecond))));
 }
 
 }  // namespace quoris::server
