@@ -31,9 +31,12 @@ void RoomReport::set_sizes(std::vector<SizedReplica> replicas) {
                     apart(one.size.unevictable, median.unevictable));
   };
   std::ranges::stable_sort(replicas, std::greater(), deviation);
+  // Among few replicas, a sixteenth of one would be a large part of a receiver's margin.
+  const uint64_t tolerance =
+      kNoiseBytes + median.memory * std::min<uint64_t>(replicas.size(), 32) / 512;
   DataSize rest;
   for (const SizedReplica& one : replicas) {
-    if (unusual.size() < kUnusualReplicasMax && deviation(one) > kNoiseBytes + median.memory / 16 &&
+    if (unusual.size() < kUnusualReplicasMax && deviation(one) > tolerance &&
         !QUORIS_PLANTED("healing: all partitions count as average")) {
       unusual.push_back(one);
     } else {

@@ -69,6 +69,14 @@ TEST_CASE("move guard: a small move counts at a small node", "[control]") {
   CHECK_THAT(cluster.obstacle(), Contains("bytes of memory"));
 }
 
+TEST_CASE("move guard: a report tells a few similar replicas apart", "[control]") {
+  topology::RoomReport report;
+  report.set_sizes({{.partition = PartitionIndex{0}, .size = {.memory = 100 * kMb}},
+                    {.partition = PartitionIndex{1}, .size = {.memory = 104 * kMb}}});
+  CHECK(report.size_of(PartitionIndex{0}).memory == 100 * kMb);
+  CHECK(report.size_of(PartitionIndex{1}).memory == 104 * kMb);
+}
+
 TEST_CASE("move guard: a move leaves a receiver whose disk fills up", "[control]") {
   fails_with("healing: a move stays with a closed receiver");
   Healing cluster("aaaaa");
