@@ -350,7 +350,7 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
   } else {
     has_zeros = size - text.size() >= kZerosMin;
     // A resync gives a string its final length at once, so spare capacity would be wasted.
-    const bool is_final = is_part_version(version) && size - text.size() > text.size() / 8;
+    const bool is_final = is_part_version(version);
     // Growth pauses at 64 KiB, where the chunks of a journal end.
     constexpr size_t kStepBytes = 65'536;
     const size_t slack_max = layout.size <= kStepBytes ? kStepBytes - layout.size : kSlackMax;

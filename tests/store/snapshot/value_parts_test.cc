@@ -302,6 +302,22 @@ TEST_CASE("value parts: the other value is equal in the end, whatever is changed
   }
 }
 
+TEST_CASE("value parts: a string takes no more memory than one that was set whole", "[store]") {
+  const std::string text(100'000, 'x');
+  Store whole(1, HashSecret{9}, NodeNumber{3});
+  REQUIRE(apply(whole, {.kind = MutationKind::put_string,
+                        .encoding = Encoding::raw,
+                        .version = Version{uint64_t{1} << 40},
+                        .key = "k",
+                        .value = text}));
+  const Entry& entry = *find(whole);
+  const size_t part_bytes = GENERATE(10'000, 99'000);
+  ValueParts parts(kDb, entry);
+  Copy copy;
+  while (!parts.is_through(entry)) parts.tell(entry, part_bytes, copy);
+  CHECK(find(copy.store)->memory() == entry.memory());
+}
+
 // A log was begun while the value came, and its snapshot met what a second telling had brought.
 TEST_CASE("value parts: a log with two tellings leads to the value", "[store]") {
   const Type type = GENERATE(from_range(std::begin(kTypes), std::end(kTypes)));
