@@ -166,7 +166,7 @@ class Moving(ClusterTest):
         self.assert_whole(cluster)
         first, second = cluster.up[:2]
         first.is_wanted = False
-        self.assertIn(first.ask("CLUSTER", "LEAVE"), ("OK", None))
+        self.assertEqual(first.ask("CLUSTER", "LEAVE"), "OK")
         self.assertEqual(first.wait_for_the_end(MOVED_S), 0)
         self.wait_settled(cluster)
         second.kill()
@@ -236,7 +236,7 @@ class Shrinking(Failures):
         leader = cluster.wait_leader()
         for leaving, members in ((cluster.others(leader)[0], 3), (leader, 2)):
             leaving.is_wanted = False
-            self.assertIn(leaving.ask("CLUSTER", "LEAVE"), ("OK", None))
+            self.assertEqual(leaving.ask("CLUSTER", "LEAVE"), "OK")
             self.assertEqual(leaving.wait_for_the_end(LEAVE_S), 0)
             self.assertRegex(leaving.output(),
                              "this node is shutting down: .* has left")

@@ -304,8 +304,14 @@ bool Clients::let_go() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + dismissal_->exit_wait_max_ns();
   refuses_until_ns_ = now_ns + kRefuseNs;
-  for (const auto& [id, session] : sessions_) dismiss(*session);
-  return dismissal_->progress() != Dismissal::Progress::done && now_ns < let_go_by_ns_;
+  bool has_work = false;
+  for (const auto& [id, session] : sessions_) {
+    dismiss(*session);
+    // A dismissal doesn't wait for work, which may be the CLUSTER LEAVE itself.
+    if (session->is_blocked() && session->blocked().is_for_work) has_work = true;
+  }
+  const bool is_done = !has_work && dismissal_->progress() == Dismissal::Progress::done;
+  return !is_done && now_ns < let_go_by_ns_;
 }
 
 }  // namespace quoris::server
