@@ -199,8 +199,12 @@ void Platform::fill_disks() {
     });
     steps_.sleep(3 * kUsPerSecond);
   }
-  await_service(FleetClients::Access::read);
-  if (machines.size() == 1) await_service(FleetClients::Access::write);
+  steps_.then([this, is_single = machines.size() == 1] {
+    // Replicas that have lost the end of their logs need disk space to agree again.
+    if (!is_single) faults_.spare_logs();
+    if (is_single || !fleet_.has_risked_logs()) await_service(FleetClients::Access::read);
+    if (is_single) await_service(FleetClients::Access::write);
+  });
   hold_fault(GreenChecker::kSteadyUs, [this, machines] {
     fleet_.set_disks_limited(false);
     for (Machine* machine : machines) {
