@@ -117,6 +117,12 @@ class Refusal(ClusterTest):
         first.call("CONFIG", "SET", "key-groups", "bull:")
         for number in range(120):
             first.call("SET", f"bull:q{number}:payload", "x" * 100_000)
+        # Size reports lag by up to two seconds. After a restart, none predates the writes.
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.begin()
+        cluster.wait_agreed(3)
         small = cluster.add("--maxmemory", "10mb")
         small.begin()
         blocked = cluster.wait(lambda: condition(first, "rebalance-blocked"),
