@@ -17,6 +17,10 @@ namespace {
 // A fault of this length shows whether the verdicts overlook it.
 constexpr uint64_t kHeldFaultUs = GreenChecker::kSteadyUs + 3 * kUsPerSecond;
 
+bool is_trusted_after_power_cut(Machine& machine) {
+  return machine.node()->runtime().values().appendfsync == server::AppendFsync::always;
+}
+
 }  // namespace
 
 Platform::Platform(World& world, Fleet& fleet, FleetClients& clients, const GreenChecker& green,
@@ -95,8 +99,7 @@ void Platform::restore() {
   if (machine == nullptr) return destroy();  // the successor can rejoin
   faults_.spare_logs();
   // Such a snapshot looks like a restart, unless the other members are there to contradict it.
-  const bool is_trusted =
-      machine->node()->runtime().values().appendfsync == server::AppendFsync::always;
+  const bool is_trusted = is_trusted_after_power_cut(*machine);
   if (is_trusted) faults_.end_burst();
   fleet_.note_harmless(*machine, "takes a snapshot of its volume");
   steps_.sleep(rng_.between(kUsPerSecond, kHeldFaultUs));
@@ -225,7 +228,12 @@ void Platform::damage_files() {
     stop(*machine);
   } else {
     stop(*machine);
-    steps_.then([this, machine] { fleet_.note(*machine, damage_volume(*machine, rng_)); });
+    steps_.then([this, machine, is_trusted = is_trusted_after_power_cut(*machine),
+                 boot = machine->disk().boot_id(), node = machine->control()->number()] {
+      fleet_.note(*machine, damage_volume(*machine, rng_));
+      // A shortened log then looks like a snapshot, or like a write that the power cut has torn.
+      if (is_trusted && machine->disk().boot_id() != boot) note_restored(*machine, node);
+    });
   }
   start_again(*machine);
 }
