@@ -19,6 +19,7 @@
 #include "sim/scenarios/platform/platform.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/standby/site_checkers.h"
+#include "sim/search/seeded_fault_points.h"
 
 namespace quoris::sim {
 
@@ -163,6 +164,9 @@ class PlatformScenario final : public Scenario {
     const SimOptions& options = context().options;
     if (!has_platform_flag(options, "maxmemory") && !has_platform_flag(options, "memory-limit"))
       return;
+    // In that point's tiny blocks, such a disk needs a minute to stage one partition.
+    if (options.disk_latency_us > 10 * kUsPerMs)
+      context().fault_points.disable("data: resyncs are staged on disk");
     ballast_.emplace(world(), sites_.front().clients.keys(), is_cache_);
     steps_.then([this] { ballast_->load(); });
     steps_.await([this] { return ballast_->is_loaded() ? "" : "the memory does not fill"; });
