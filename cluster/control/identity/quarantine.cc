@@ -39,7 +39,8 @@ Status Quarantine::load(const StartConfig& config) {
   self_ = std::move(decision->self);
   // The member's own name would be refused while it is in use.
   self_.file.name += "#quarantined";
-  if (const auto map = readable_map(disk, self_.directory, stored_.number)) {
+  if (const auto map =
+          readable_map(disk, self_.directory, stored_.number, raft::ShortLog::accepted)) {
     for (const topology::Member& member : map->members) {
       if (member.number == stored_.number) continue;
       add_contact({.host = member.addresses.host, .port = member.addresses.cluster_port});

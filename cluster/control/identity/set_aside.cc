@@ -8,7 +8,6 @@
 #include "cluster/control/bootstrap/backup_marker.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/offline/kept_map.h"
-#include "cluster/raft/raft_files.h"
 #include "cluster/topology/room_report.h"
 #include "persistence/commit_marks.h"
 #include "persistence/end_mark.h"
@@ -59,9 +58,10 @@ Status remove_member_state(Disk& disk, const std::string& directory) {
   return ok();
 }
 
-std::optional<topology::ClusterMap> map_in_raft_files(Disk& disk, const std::string& directory) {
+std::optional<topology::ClusterMap> map_in_raft_files(
+    Disk& disk, const std::string& directory, raft::ShortLog short_log = raft::ShortLog::accepted) {
   uint64_t torn_bytes = 0;
-  const auto state = raft::read_state(disk, directory, torn_bytes, raft::ShortLog::accepted);
+  const auto state = raft::read_state(disk, directory, torn_bytes, short_log);
   if (!state || !*state) return std::nullopt;
   Result<topology::ClusterMap> map = newest_map(**state);
   if (!map) return std::nullopt;
@@ -117,15 +117,16 @@ bool is_curable_by_rejoin(Disk& disk, const std::string& directory, const Error&
   }
   if (!check_backup_marker(disk, directory, true)) return false;
   const NodeNumber self = (*file)->number;
-  const auto map = readable_map(disk, directory, self);
+  // A shortened log may end at a time when the founder was still alone.
+  const auto map = readable_map(disk, directory, self, raft::ShortLog::refused);
   return !map || std::ranges::any_of(map->members, [self](const topology::Member& member) {
     return member.number != self && !member.departs;
   });
 }
 
 std::optional<topology::ClusterMap> readable_map(Disk& disk, const std::string& directory,
-                                                 NodeNumber self) {
-  std::optional<topology::ClusterMap> map = map_in_raft_files(disk, directory);
+                                                 NodeNumber self, raft::ShortLog short_log) {
+  std::optional<topology::ClusterMap> map = map_in_raft_files(disk, directory, short_log);
   if (map && map->find(self) == nullptr) map.reset();
   return map;
 }

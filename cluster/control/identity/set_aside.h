@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cluster/control/bootstrap/node_file.h"
+#include "cluster/raft/raft_files.h"
 #include "cluster/topology/cluster_map.h"
 #include "persistence/data_directory.h"
 
@@ -27,7 +28,8 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
 // The newest map in Raft's files. Returns nothing if they are unreadable or it lacks `self`.
 [[nodiscard]] std::optional<topology::ClusterMap> readable_map(Disk& disk,
                                                                const std::string& directory,
-                                                               NodeNumber self);
+                                                               NodeNumber self,
+                                                               raft::ShortLog short_log);
 
 // The last map of a node that is in quarantine, or has left it and has yet to be admitted.
 [[nodiscard]] std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk,

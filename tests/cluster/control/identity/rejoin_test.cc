@@ -97,6 +97,25 @@ TEST_CASE("rejoin: the node gets a new number and its predecessor is not given u
   CHECK_FALSE(topology::is_given_up(cluster.map(), cluster.old()));
 }
 
+TEST_CASE("rejoin: it cures a founder's log that was cut before the first join", "[control]") {
+  DamagedCluster cluster;
+  sim::SimDisk& disk = cluster.node.disk();
+  REQUIRE(
+      raft::write_hard_state(disk, kDirectory, {.term = Term{9}, .commit = cluster.map().version}));
+  const std::string log = "data/raft-log.qlog";
+  const auto is_alone = [&disk] {
+    const auto map = readable_map(disk, kDirectory, NodeNumber{1}, raft::ShortLog::accepted);
+    return map && map->members.size() == 1;
+  };
+  for (size_t size = disk.content(log).value().size(); size > 0 && !is_alone();)
+    disk.cut_off(log, --size);
+  REQUIRE(is_alone());
+  const Status started = cluster.node.start();
+  REQUIRE_FALSE(started);
+  CHECK(is_curable_by_rejoin(disk, kDirectory, started.error()));
+  cluster.rejoin();
+}
+
 TEST_CASE("rejoin: every primary must have its majorities in sync", "[control]") {
   fails_with("identity: a node rejoins without a majority in sync");
   DamagedCluster cluster;
