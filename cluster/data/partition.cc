@@ -188,7 +188,12 @@ void Partition::on_in_sync() {
   context_.debug_log(LogTopic::repair,
                      "partition {}: this replica is in sync at offset {}, epoch {}", raw(index_),
                      replica_.state().position.count, raw(entry_.epoch));
-  if (leadership_ != nullptr) leadership_->on_fetched();
+  if (leadership_ != nullptr) {
+    leadership_->on_fetched();
+  } else if (!QUORIS_PLANTED("data: an abandoned fetch is still served")) {
+    // The takeover is over. A fetch that it abandoned would hold up other resyncs until a timeout.
+    replica_.resync_sender().forget(entry_.primary.node);
+  }
   acknowledged_.reset();
 }
 

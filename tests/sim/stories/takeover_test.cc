@@ -1,0 +1,35 @@
+// A new primary resyncs from another replica: docs/internals/protocol.md, "Takeover".
+#include <catch2/catch.hpp>
+
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::takeover_test {
+namespace {
+
+TEST_CASE("takeover: an abandoned fetch holds up no other resync", "[sim][stories]") {
+  tell("data: an abandoned fetch is still served", [] {
+    ScriptedCluster cluster({.settings = {{"repl-backlog-size", "16kb"}}});
+    Connection& client = cluster.connect();
+    Connection& source = cluster.connect(kReplica2);
+    client.expect("SET x 0", "OK");
+    const Hold& changes = cluster.hold<data::Change>(kPrimaryX, {kReplica1});
+    for (int i = 0; i < 3; ++i) {
+      client.expect(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(8000))" 1 x)lua", "OK");
+    }
+    const Hold& fetch = cluster.hold<data::DescentStart, data::LeafHashes>(kReplica2, {kReplica1});
+    cluster.set_primary("x", kReplica1);
+    cluster.await(fetch);
+    REQUIRE(source.info_field("resyncs_sending") == 1);
+
+    // The fetch times out, and the former primary becomes the source.
+    cluster.release(changes);
+    client.expect("STRLEN x", "8000");
+    cluster.release(fetch);
+    client.expect("CONSISTENCY WRITE ALL", "OK");
+    client.expect("SET x 1", "OK");
+    return source.info_field("resyncs_sending") == 0;
+  });
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::takeover_test
