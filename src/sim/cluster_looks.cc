@@ -191,7 +191,8 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
   }
   for (const NodeNumber node : entry.replicas) {
     const data::Partition* copy = copy_of(node);
-    if (copy != nullptr && copy->replica().is_in_sync()) continue;
+    // After an installation, a replica first applies its queued changes, which may end with a gap.
+    if (copy != nullptr && copy->replica().is_at(copy->replica().state().position.count)) continue;
     return fmt::format("the replica of partition {} on node number {} is not in sync",
                        raw(partition), raw(node));
   }

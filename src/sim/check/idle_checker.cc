@@ -37,6 +37,15 @@ TablesAboveIdle tables_above_idle(World& world, bool has_keys) {
   return found;
 }
 
+// With many partitions and a short interval, a primary always has a digest in flight.
+void stop_anti_entropy(World& world) {
+  for (size_t i = 0; i < world.nodes(); ++i) {
+    if (!world.machine(i).is_serving()) continue;
+    server::SharedData* const data = world.machine(i).node()->shared_data();
+    if (data != nullptr) data->replication().set_anti_entropy_interval(0);
+  }
+}
+
 }  // namespace
 
 void IdleChecker::check_without_clients(uint64_t min_us) { await_idle_sizes(min_us, true); }
@@ -82,6 +91,7 @@ void IdleChecker::await_idle_sizes(uint64_t min_us, bool has_keys) {
   const uint64_t until_us = queue.now_us() + kIdleWaitMaxUs;
   queue.run_until(queue.now_us() + min_us);
   TablesAboveIdle left = tables_above_idle(world(), has_keys);
+  if (!left.empty()) stop_anti_entropy(world());
   while (!left.empty() && queue.now_us() < until_us && !queue.is_closed()) {
     queue.run_until(queue.now_us() + kIdlePollUs);
     TablesAboveIdle now = tables_above_idle(world(), has_keys);
