@@ -95,7 +95,7 @@ struct ReplicatorParts {
   std::string directory = {};
   std::function<void()> before_fork = {};   // called just before the store is divided
   member::ReplicaBudget* budget = nullptr;  // null if memory has no limit
-  // Proposes, once, another primary for a partition that this node has no room to take over.
+  // Proposes, once, another primary for a partition that this node is unfit to take over.
   std::function<void(PartitionEpoch, NodeNumber)> propose_primary = {};
 };
 

@@ -9,6 +9,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/primary/progress.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
@@ -22,6 +23,9 @@ constexpr unsigned kFetchDoublings = 5;
 
 // After this many failed fetches a result table is no longer a reason to fetch.
 constexpr unsigned kResultsFetchesMax = 2;
+
+// A takeover whose resync takes longer gives way to a replica that needs none.
+constexpr uint64_t kLongResyncUs = 500'000;
 
 // Returns true if the node was given up. A takeover doesn't wait for such a
 // node, even if that loses writes.
@@ -269,7 +273,28 @@ void Takeover::on_restart(NodeNumber node) {
   phase_ = Phase::gathering;
 }
 
+// Gives way only to a higher position, so the partition can't be passed back and forth.
+void Takeover::give_way_if_behind() {
+  const bool is_resyncing = phase_ == Phase::fetching || replica_.is_installing();
+  if (!is_resyncing || has_given_way_ || context_.now_us() < began_us_ + kLongResyncUs) return;
+  const ReplicaState& own = replica_.state();
+  const bool has_position = own.completeness != Completeness::partial && !replica_.is_installing();
+  const auto is_ahead = [&](NodeNumber node) {
+    const auto report = position_reports_.find(node);
+    return report != position_reports_.end() && report->second.state.is_complete() &&
+           (!has_position || report->second.state.position > own.position);
+  };
+  if (!is_majority(entry_.replicas, is_ahead)) return;
+  const NodeNumber best = choose(false, false).best;
+  if (!topology::can_be_primary(context_.map(), best)) return;
+  if (QUORIS_PLANTED("data: a primary that is far behind keeps its partition")) return;
+  QUORIS_REACHED("data: a primary that is far behind gives way");
+  has_given_way_ = true;
+  context_.parts().propose_primary({.partition = index_, .epoch = entry_.epoch}, best);
+}
+
 void Takeover::tick() {
+  give_way_if_behind();
   if (phase_ != Phase::fetching || context_.peers().is_receiving(source_)) return;
   const uint64_t patience_us = member::timing().takeover_fetch_timeout_us
                                << std::min(failed_fetches_, kFetchDoublings);

@@ -50,7 +50,8 @@ class Takeover {
 
   void on_fetched();
   void on_restart(NodeNumber node);
-  // Abandons copying from another replica if that makes no progress.
+  // Abandons copying from another replica if that makes no progress. Proposes another primary if
+  // the copy takes long, and a majority could serve without this node.
   void tick();
   // Moves on to the next phase if enough replicas have answered.
   void decide();
@@ -79,15 +80,18 @@ class Takeover {
   [[nodiscard]] topology::LossKind loss_kind() const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
+  void give_way_if_behind();
 
   Context& context_;
   PartitionIndex index_;
   Replica& replica_;
   const topology::Partition& entry_;
+  uint64_t began_us_ = context_.now_us();
   Phase phase_ = Phase::gathering;
   std::map<NodeNumber, PositionReport> position_reports_;
   NodeNumber source_{0};  // the node whose replica is being copied
   bool may_have_lost_ = false;
+  bool has_given_way_ = false;
   unsigned failed_fetches_ = 0;
   std::optional<uint64_t> wait_until_us_;  // see waits_for_missing()
 };

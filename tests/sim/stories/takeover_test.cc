@@ -31,5 +31,24 @@ TEST_CASE("takeover: an abandoned fetch holds up no other resync", "[sim][storie
   });
 }
 
+TEST_CASE("takeover: a primary that is far behind gives way", "[sim][stories]") {
+  tell("data: a primary that is far behind keeps its partition", [] {
+    ScriptedCluster cluster({.is_unsplit = true, .has_large_items = true});
+    World& world = cluster.world();
+    Connection& client = cluster.connect();
+    cluster.kill({kReplica1});
+    client.expect(
+        R"(EVAL "for i = 1, 2000 do redis.call('SET', i, ('v'):rep(2000)) end return 1" 0)", "1");
+    for (const Role source : {kSequencer, kReplica2}) {
+      world.network().set_quality(world.machine(source).host(), world.machine(kReplica1).host(),
+                                  {.bytes_per_second = 400'000});
+    }
+    cluster.start(kReplica1);
+    cluster.run(1'000);
+    cluster.set_primary("b", kReplica1);
+    return client.ask("SET b 1") == "OK";
+  });
+}
+
 }  // namespace
 }  // namespace quoris::sim::stories::takeover_test
