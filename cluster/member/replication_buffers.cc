@@ -65,11 +65,22 @@ void Replication::set_message_memory_check(std::function<bool(size_t)> take_memo
   message_order_->set_memory_check(std::move(take_memory));
 }
 
+// Each link has its own copy of a message, which can't be shed. So all links together get twice the
+// limit of one, but a slow link never closes the others. The rest of a queue is left to data frames.
+bool Replication::has_room_for_message(NodeNumber to) {
+  constexpr size_t kOwnShareBytes = size_t{128} << 10;
+  const size_t queued = queued_bytes(to);
+  if (queued < kOwnShareBytes) return true;
+  const size_t limit = std::clamp<size_t>(memory_limits_.peer_buffer, 4U << 20, 56U << 20);
+  size_t total = 0;
+  for (const topology::Member& member : parts_.member.map().members)
+    total += parts_.member.links().queued_bytes(member.number, bus::LinkKind::data);
+  return queued < limit &&
+         (total < 2 * limit || QUORIS_PLANTED("member: messages fill every link"));
+}
+
 bool Replication::send_message_part(NodeNumber to, const Notification& part) {
-  // Each link has its own copy, which can't be shed. The rest of its queue is left to data frames.
-  if (queued_bytes(to) >= std::clamp<size_t>(memory_limits_.peer_buffer, 4U << 20, 56U << 20)) {
-    return false;
-  }
+  if (!has_room_for_message(to)) return false;
   if (routes_->has(to)) {
     routes_->notify(to, part);
   } else {
