@@ -61,6 +61,7 @@ void SplitProgress::follow_map() {
   // An older release would split without the groups, and this one could not replay that split.
   if (map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
     storage_.store().need_format(store::DataFormat::key_groups);
+    storage_.durability().note_key_groups();
   }
   if (topology::key_groups_of(map) != planned_.text()) {
     planned_ = topology::planned_key_layout(map);

@@ -299,6 +299,10 @@ void Durability::note_format() {
                          noted.error().message);
 }
 
+void Durability::note_key_groups() {
+  if (is_ready() && storage_.store().has_needed(store::DataFormat::key_groups)) note_format();
+}
+
 persistence::Recovery::Progress Durability::load_progress() const {
   return recovery_ ? recovery_->progress() : Recovery::Progress{};
 }
@@ -674,8 +678,7 @@ void Durability::mark_clean(Position end) {
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   if (ticks_making_room_ > 0) --ticks_making_room_;
-  // Key groups raise the format without a write.
-  if (log_ && storage_.store().has_needed(store::DataFormat::key_groups)) note_format();
+  note_key_groups();
   update_gate();
   space_->tick();
   look_after_waiting();

@@ -52,6 +52,9 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // There is a directory, and what it held is loaded.
   [[nodiscard]] bool is_ready() const { return report_.has_value(); }
 
+  // Raises the directory's format if the store has key groups, which need no write for that.
+  void note_key_groups();
+
   // What the last recovery found; null before it was through.
   [[nodiscard]] const persistence::Recovery::Report* recovered() const {
     return report_ ? &*report_ : nullptr;
