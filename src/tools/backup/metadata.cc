@@ -79,8 +79,8 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
   }
   // A backup fits a cluster of any shape, so it has no settings of the topology.
   for (const char* name :
-       {"auto-split", "bootstrap-expect", "forget-after", "heal-after", "on-data-loss",
-        "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
+       {"auto-split", "bootstrap-expect", "forget-after", "heal-after", "key-groups",
+        "on-data-loss", "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
     values.erase(name);
   }
   // 0.5.0 lacks these settings, and can restore a backup in which none was changed.

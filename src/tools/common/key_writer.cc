@@ -19,10 +19,10 @@ namespace {
 constexpr uint64_t kQueryBufferLimitMin = uint64_t{1} << 20;
 
 // Returns a name in the key's slot, for RENAME, that also begins like the key, for ACL patterns.
-// The suffix has no colon, which could complete the prefix of a key group.
+// The suffix has no usual separator, which could complete the prefix of a key group.
 std::string staging_name(const std::string& key) {
   const Slot slot = key_slot::slot_of(key);
-  std::string name = key + "~quoris-import~";
+  std::string name = key + "~import~";
   const size_t prefix = name.size();
   for (uint64_t number = 0;; ++number) {
     name.replace(prefix, std::string::npos, std::to_string(number));
