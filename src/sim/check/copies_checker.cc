@@ -71,7 +71,7 @@ void CopiesChecker::on_turn(Machine& machine) {
   if (missing.empty()) {
     settled_after_us_ = std::max<uint64_t>(since_us, 1);
     if (since_us > kInLineUs && limit_us > kInLineUs) excuse(Excuse::copies_slow_resync);
-  } else if (since_us > limit_us) {
+  } else if (since_us > limit_us + link_backlog_us_) {
     has_complained_ = true;
     complain(fmt::format("{} us: faults have been over for {} ms, and {}", world().now_us(),
                          since_us / 1'000, missing));
@@ -115,7 +115,10 @@ void CopiesChecker::look_at(Machine& machine, PartitionIndex partition,
   if (positions.size() > kPlacesMax) positions.erase(positions.begin());
 }
 
-void CopiesChecker::on_quiet() { quiet_at_us_ = world().now_us(); }
+void CopiesChecker::on_quiet() {
+  quiet_at_us_ = world().now_us();
+  link_backlog_us_ = world().network().backlog_us();
+}
 
 void CopiesChecker::on_rest() {
   const std::string missing = copies_in_disorder(world());

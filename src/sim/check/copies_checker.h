@@ -72,6 +72,7 @@ class CopiesChecker final : public Checker {
   std::map<std::pair<size_t, PartitionIndex>, Looked> looked_;     // by machine
   std::map<PartitionIndex, std::map<data::Position, Seen>> seen_;  // by partition and place
   uint64_t quiet_at_us_ = 0;                                       // 0: faults go on
+  uint64_t link_backlog_us_ = 0;                                   // slow links outlast the faults
   uint64_t settled_after_us_ = 0;                                  // 0: not yet
   bool has_complained_ = false;
   bool is_at_rest_ = false;

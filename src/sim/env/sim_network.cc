@@ -174,6 +174,12 @@ uint64_t SimNetwork::travel_us(HostId from, HostId to, size_t bytes) {
   return us;
 }
 
+uint64_t SimNetwork::backlog_us() const {
+  uint64_t until_us = queue_.now_us();
+  for (const auto& [ends, each] : links_) until_us = std::max(until_us, each.busy_until_us);
+  return until_us - queue_.now_us();
+}
+
 size_t SimNetwork::reset_connections(HostId a, HostId b) {
   size_t count = 0;
   for (auto& [id, connection] : connections_) {

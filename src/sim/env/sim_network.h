@@ -152,6 +152,9 @@ class SimNetwork {
   // `since_us`. The back-off can outlast a cut by NetworkLimits::last_retry_us.
   [[nodiscard]] bool was_stalled(HostId a, HostId b, uint64_t since_us) const;
 
+  // How long the links of limited bandwidth need for what they have taken, even if they are mended.
+  [[nodiscard]] uint64_t backlog_us() const;
+
   [[nodiscard]] const NetworkFigures& figures() const { return figures_; }
 
   [[nodiscard]] const NetworkLimits& limits() const { return limits_; }

@@ -126,20 +126,21 @@ class LivenessScenario final : public OutageScenario {
     direct_replies_ = slow_replies_ = tolerated_replies_ = 0;
   }
 
-  // The moves after a split avoid flapping nodes only once those are degraded. Until then they may
+  // The moves after a split avoid sick nodes only once those are degraded. Until then they may
   // give them a majority of a partition's replicas, which leaves no healthy core.
   void notice_lost_core() {
     const topology::ClusterMap* const map = newest_map(world());
-    if (kind_ != LastingFault::Kind::flap || map == nullptr) return;
+    const bool degrades = kind_ == LastingFault::Kind::flap || kind_ == LastingFault::Kind::slow;
+    if (!degrades || map == nullptr) return;
     for (size_t node = 0; node < world().nodes(); ++node) {
       const topology::Member* const member = member_of(world().machine(node), *map);
-      if (member != nullptr && !fault_.is_in_core(node)) flapping_.insert(member->number);
+      if (member != nullptr && !fault_.is_in_core(node)) sick_.insert(member->number);
     }
     for (const topology::Partition& entry : map->partitions) {
       const auto is_majority = [&entry](const auto& counts) {
         return 2 * std::ranges::count_if(entry.settled(), counts) >= std::ssize(entry.settled());
       };
-      if (is_majority([this](NodeNumber node) { return flapping_.contains(node); }) &&
+      if (is_majority([this](NodeNumber node) { return sick_.contains(node); }) &&
           !is_majority([map](NodeNumber node) { return topology::is_degraded(*map, node); })) {
         has_lost_core_ = true;
       }
@@ -236,7 +237,7 @@ class LivenessScenario final : public OutageScenario {
   uint64_t began_us_ = kNotYet;
   size_t partitions_ = 1;
   uint64_t split_us_ = 0;
-  std::set<NodeNumber> flapping_;
+  std::set<NodeNumber> sick_;
   bool has_lost_core_ = false;
   uint64_t slow_us_ = 0;          // a reply that takes longer is slow
   Latencies before_;              // in the healthy cluster

@@ -143,9 +143,8 @@ class MemoryScenario final : public Scenario {
     server::Node* const node = machine.node();
     if (node == nullptr) return;
     // The turn may have evicted what it had added.
-    was_full_ =
-        was_full_ ||
-        kEmptyProcessBytes + node->storage().store().memory() + 8 * kValueBytes > kMaxmemory;
+    const size_t data = node->storage().store().memory() + node->storage().owner().script_memory();
+    was_full_ = was_full_ || kEmptyProcessBytes + data + 8 * kValueBytes > kMaxmemory;
     // The large values of other workloads can fill memory too, and their keys must not be evicted.
     const bool may_evict_others =
         fill_ == Fill::never && was_full_ &&

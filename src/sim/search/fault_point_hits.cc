@@ -38,6 +38,7 @@ constexpr auto kHarmfulPoints = std::to_array<HarmfulPoint>({
     {"data: the primary is overloaded", Harm::refused},
     {"data: a replica drops out of sync", Harm::out_of_sync},
     {"data: a deferred change is lost", Harm::out_of_sync},
+    {"data: a resync replaces the backlog", Harm::out_of_sync},
     {"data: a send queue overflows", Harm::out_of_sync},
     {"data: the sequencer's replica falls behind", Harm::out_of_sync},
     {data::kStalledSendPoint, Harm::out_of_sync},
