@@ -135,11 +135,30 @@ class Setting(GroupsTest):
             self.check_keys(cluster, node)
             self.assertEqual(data_format(node), 13)
 
+    def test_groups_raise_the_format_without_a_log(self):
+        node = self.cluster(1, "--appendonly", "no").nodes[0]
+        self.assertLess(data_format(node), 13)
+        node.call("CONFIG", "SET", "key-groups", GROUPS)
+        node.call("PING")  # the turn of the change has ended
+        node.kill()
+        self.assertEqual(data_format(node), 13)
+
+    def test_slips_in_a_configuration_file_are_refused(self):
+        node = self.cluster(1).add()
+        config = self.folder / "quoris.conf"
+        for line, cause in (('key-groups "job:*:" # jobs', "comment"), ("key-groups = job:", "'='"),
+                            ("key-groups \u201cjob:\u201d", "curly")):
+            config.write_text(line + "\n", encoding="utf-8")
+            status, output = node.run_to_the_end("--include", str(config))
+            self.assertEqual(status, 1)
+            self.assertIn(cause, output)
+
     def test_groups_and_clients_of_slots_refuse_each_other(self):
         cluster = self.cluster(1, *SMALL, "--key-groups", GROUPS)
         first, port = cluster.nodes[0], steady_port()
-        self.assertIn("key-groups excludes",
-                      first.reply("CONFIG", "SET", "cluster-client-mode", "slots"))
+        for command in (("CONFIG",), ("CLUSTER", "CONFIG")):
+            self.assertRegex(first.reply(*command, "SET", "cluster-client-mode", "slots"),
+                             "^-ERR CONFIG SET failed .* key-groups excludes")
         status, output = cluster.add().run_to_the_end("--slots-port", str(port))
         self.assertEqual(status, 1)
         self.assertIn("key-groups excludes", output)
@@ -164,7 +183,7 @@ class Moving(GroupsTest):
         target = targets.nodes[0]
         fill(source)
         self.quoris("backup", "--from", url(source), self.backup)
-        for words in (("restore", self.backup, "--to", url(target)),
+        for words in (("restore", self.backup, "--to", url(target), "--settings"),
                       ("restore", *self.backups(source.data), "--to", url(target)),
                       ("copy", url(source), url(target))):
             self.quoris(*words)

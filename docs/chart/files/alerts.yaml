@@ -523,7 +523,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A configured setting is not in effect yet. Configure the same value on all nodes, or set it by command.
+            A configured setting is not in effect yet. Configure the same value on all nodes, or set it by command, such as `CLUSTER CONFIG SET`.
       - alert: QuorisUserUndeclared
         expr: >-
           max by (job) (quoris_condition{name="user-undeclared"})

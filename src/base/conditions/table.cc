@@ -499,7 +499,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::warning,
      .scope = ConditionScope::cluster,
      .cause = "a configured setting is not in effect yet",
-     .remedy = "Configure the same value on all nodes, or set it by command."},
+     .remedy = "Configure the same value on all nodes, or set it by command, such as "
+               "`CLUSTER CONFIG SET`."},
     {.id = Condition::setting_overridden,
      .name = "setting-overridden",
      .severity = Severity::notice,

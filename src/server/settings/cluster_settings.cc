@@ -73,6 +73,16 @@ Outcome parse_key_groups(SettingValues& values, const Custom::Input& input) {
   const Result<KeyLayout> layout =
       KeyLayout::parse((input.add ? values.key_groups + ' ' : "") + join_strings(input.words, " "));
   if (!layout) return layout.error().message;
+  // These would be valid rules, and a split would make the mistake permanent.
+  const std::string rules = ' ' + layout->text() + ' ';
+  if (rules.find(" #") != std::string::npos)
+    return std::string("a rule can't begin with '#': put a comment on a line of its own");
+  if (rules.find(" = ") != std::string::npos)
+    return std::string("'=' is no rule: separate the setting's name and its rules with spaces");
+  for (const char* const quote : {"\u2018", "\u2019", "\u201C", "\u201D"}) {
+    if (rules.find(quote) != std::string::npos)
+      return std::string("a rule has a curly quote: use straight quotes around the value");
+  }
   values.key_groups = layout->text();
   return Done{};
 }

@@ -24,6 +24,7 @@
 #include "server/admin/map/map_settings.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/settings/client_port.h"
 
 namespace quoris::server {
 namespace {
@@ -157,6 +158,11 @@ void set_cluster_config(NodeContext& context) {
   Settings trial = node.runtime.settings();
   const Status valid = trial.change(changes, [](const SettingRow& /*row*/) { return ok(); });
   if (!valid) return context.reply().error(valid.error().message);
+  if (!trial.values().key_groups.empty() && serves_slots(trial.values()) &&
+      !serves_slots(node.runtime.values())) {
+    return context.reply().error(
+        config_set_failed("cluster-client-mode", kGroupsExcludeSlots).message);
+  }
   std::vector<std::string> names;
   std::vector<ConfigEntry> entries;
   for (const Settings::Change& change : changes) {
