@@ -281,11 +281,12 @@ void Takeover::give_way_if_behind() {
   const bool has_position = own.completeness != Completeness::partial && !replica_.is_installing();
   const auto is_ahead = [&](NodeNumber node) {
     const auto report = position_reports_.find(node);
-    return report != position_reports_.end() && report->second.state.is_complete() &&
+    return report != position_reports_.end() &&
+           report->second.state.completeness != Completeness::partial &&
            (!has_position || report->second.state.position > own.position);
   };
   if (!is_majority(entry_.replicas, is_ahead)) return;
-  const NodeNumber best = choose(false, false).best;
+  const NodeNumber best = choose(true, false).best;
   if (!topology::can_be_primary(context_.map(), best)) return;
   if (QUORIS_PLANTED("data: a primary that is far behind keeps its partition")) return;
   QUORIS_REACHED("data: a primary that is far behind gives way");
