@@ -25,7 +25,7 @@ constexpr size_t kJoinedMax = 128;
 // script that often crosses would often be run twice. With more, a rare crossing would keep more
 // calls at the sequencer.
 uint32_t stays_before_return() {
-  return QUORIS_LIMIT("age: a script returns after one call", 16U, 1U);
+  return QUORIS_LIMIT("data: a script returns after one call", 16U, 1U);
 }
 
 }  // namespace

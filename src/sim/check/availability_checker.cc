@@ -26,6 +26,9 @@ std::optional<Excuse> AvailabilityChecker::find_excuse(const Operation& operatio
     return Excuse::availability_newcomer;
   }
   if (operation.error == "OOM") return Excuse::availability_oom;
+  if (operation.is_at_all && !copies_in_disorder(world()).empty()) {
+    return Excuse::availability_resync_at_all;
+  }
   if (hits_.explains(reply_event_of(operation))) return Excuse::availability_fault_point;
   return std::nullopt;
 }

@@ -19,6 +19,7 @@ namespace quoris::sim {
   X(availability_forming, "availability: the cluster was forming") \
   X(availability_newcomer, "availability: the node was waiting to join") \
   X(availability_oom, "availability: -OOM") \
+  X(availability_resync_at_all, "availability: ALL waits for a resync") \
   X(cluster_no_majority, "cluster: no leader, and no healthy majority (skipped)") \
   X(cluster_member_fault, "cluster: a member is down after a fault (skipped)") \
   X(cluster_member_clock, "cluster: a member may lack the time (skipped)") \

@@ -44,6 +44,7 @@ constexpr auto kHarmfulPoints = std::to_array<HarmfulPoint>({
     {data::kStalledSendPoint, Harm::out_of_sync},
     {data::kSlowMovePoint, Harm::out_of_sync},
     {"data: a primary drops its locks", Harm::restarted},
+    {"data: a request waits behind a redirect", Harm::restarted},
     {"member: a primary hands over without need", Harm::restarted},
     {"server: a hold lapses early", Harm::lapsed_hold},
     {"data: the result table is full", Harm::dropped_result},
