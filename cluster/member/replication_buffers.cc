@@ -66,7 +66,7 @@ void Replication::set_message_memory_check(std::function<bool(size_t)> take_memo
 }
 
 // Each link has its own copy of a message, which can't be shed. So all links together get twice the
-// limit of one, but a slow link never closes the others. The rest of a queue is left to data frames.
+// limit of one, but a slow link never closes the others. Data frames get the rest of a queue.
 bool Replication::has_room_for_message(NodeNumber to) {
   constexpr size_t kOwnShareBytes = size_t{128} << 10;
   const size_t queued = queued_bytes(to);
