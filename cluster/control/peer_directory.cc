@@ -63,6 +63,7 @@ void PeerDirectory::update_bus() {
         {.number = member.number, .identity = member.identity, .address = address_of(member)});
   }
   links_.set_members(members);
+  drop_removed_guests();
   topology::keep_members(versions_, known_map());
   topology::keep_members(moved_, known_map());
   if (members.size() > 1) is_alone_with_seeds_ = false;
@@ -119,6 +120,17 @@ void PeerDirectory::note_unlisted(bus::PeerId peer) {
 
 void PeerDirectory::forget_unlisted(bus::PeerId peer) {
   std::erase_if(unlisted_, [peer](const auto& entry) { return entry.second == peer; });
+}
+
+// A node whose removal was not committed yet is admitted as a guest. It learns of the removal only
+// from the refusal of its next connection.
+void PeerDirectory::drop_removed_guests() {
+  if (!map_.is_founded()) return;
+  for (const auto& [number, peer] : std::map(unlisted_)) {
+    const bus::NodeFacts* const facts = links_.facts(peer);
+    if (facts == nullptr || map_.find_identity(facts->identity) != nullptr) continue;
+    if (!topology::joins_later(map_, number, facts->boot)) links_.drop(peer);
+  }
 }
 
 std::optional<bus::PeerId> PeerDirectory::find_unlisted(NodeNumber number) const {

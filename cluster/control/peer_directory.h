@@ -121,6 +121,8 @@ class PeerDirectory {
   [[nodiscard]] bool is_alone_with_seeds() const { return is_alone_with_seeds_; }
 
  private:
+  void drop_removed_guests();
+
   void send_relayed(NodeNumber to, const RelayedMessage& message);
 
   const Context& context_;
