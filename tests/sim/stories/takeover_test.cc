@@ -33,20 +33,27 @@ TEST_CASE("takeover: an abandoned fetch holds up no other resync", "[sim][storie
 
 TEST_CASE("takeover: a primary that is far behind gives way", "[sim][stories]") {
   tell("data: a primary that is far behind keeps its partition", [] {
-    ScriptedCluster cluster({.is_unsplit = true, .has_large_items = true});
+    ScriptedCluster cluster(
+        {.settings = {{"repl-backlog-size", "16kb"}, {"replication-buffer-limit", "1mb"}},
+         .is_unsplit = true,
+         .has_large_items = true});
     World& world = cluster.world();
     Connection& client = cluster.connect();
     cluster.kill({kReplica1});
-    client.expect(
-        R"(EVAL "for i = 1, 2000 do redis.call('SET', i, ('v'):rep(2000)) end return 1" 0)", "1");
+    // One large change would delay the former primary's position report on its slow link.
+    const std::string fill =
+        R"(EVAL "for i = 1, 50 do redis.call('SET', ARGV[1] .. i, ('v'):rep(2000)) end" 0 )";
+    for (int i = 0; i < 80; ++i) client.expect(fill + std::to_string(i) + ":", "nil");
     for (const Role source : {kSequencer, kReplica2}) {
       world.network().set_quality(world.machine(source).host(), world.machine(kReplica1).host(),
-                                  {.bytes_per_second = 400'000});
+                                  {.bytes_per_second = 1'000'000});
     }
     cluster.start(kReplica1);
-    cluster.run(1'000);
+    cluster.run(500);
     cluster.set_primary("b", kReplica1);
-    return client.ask("SET b 1") == "OK";
+    const uint64_t began_us = world.now_us();
+    const std::string reply = client.ask("SET b 1");
+    return reply == "OK" && world.now_us() - began_us < 3'000'000;  // the refill takes 8 s
   });
 }
 
