@@ -339,8 +339,8 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
-  // Returns false if the part has to wait for room in the link, or for the link itself.
   [[nodiscard]] bool has_room_for_message(NodeNumber to);
+  // Returns false if the part has to wait for room in the link, or for the link itself.
   [[nodiscard]] bool send_message_part(NodeNumber to, const Notification& part);
   // Moves `parts` into `shared` when the first node needs a backlog.
   void send_message(NodeNumber to, std::vector<Notification>& parts,
