@@ -114,6 +114,7 @@ SnapshotWriter::Phase SnapshotWriter::phase() const {
   if (has_end_) return Phase::writing;
   if (is_through_) return Phase::through;
   if (!direct_write_) return Phase::waiting;
+  if (job_in_flight_ && !has_memory(kFramePayloadMax)) return Phase::waiting;
   return waiting_.size() + in_flight_ >= options_.blocks_max ? Phase::waiting : Phase::walking;
 }
 

@@ -10,8 +10,9 @@
 // it is done. A temporary file that is left after a crash is nobody's.
 // Invariants: one job runs at a time. `finished` is called once, never from inside a call
 // to this, and not once this is gone.
-// Limits: blocks_max blocks wait. A huge key or element comes on top, up to half the free memory.
-// Beyond that, step() writes its frames to the page cache itself, through a second handle.
+// Limits: blocks_max blocks wait, or only one job's if memory is short. A huge key or element comes
+// on top, up to half the free memory. Beyond that, step() writes its frames to the page cache
+// itself, through a second handle.
 #pragma once
 
 #include <deque>

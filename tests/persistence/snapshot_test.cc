@@ -262,6 +262,21 @@ TEST_CASE("snapshot: a full node holds no copy of a huge key or element", "[pers
   }
 }
 
+TEST_CASE("snapshot: a full node queues no blocks behind a running write", "[persistence]") {
+  fails_with("persistence: a snapshot copies huge elements without asking");
+  SnapshotBench bench;
+  bench.fill(200);
+  SnapshotWriter::Options full = options_without_memory();
+  full.blocks_max = 16;
+  SnapshotWriter writer(bench.disk(), bench.store, full, [](const Result<SnapshotInfo>&) {});
+  while (writer.phase() != SnapshotWriter::Phase::through) {
+    while (writer.step(1) == SnapshotWriter::Phase::walking) {
+    }
+    REQUIRE(writer.figures().memory < 8 * full.block_bytes);
+    bench.env.timers().advance(1000);
+  }
+}
+
 TEST_CASE("snapshot: a failed write within a huge element ends it", "[persistence]") {
   SnapshotBench bench;
   add_huge_entries(bench);
