@@ -45,13 +45,13 @@ uint64_t hash_of_databases(Machine& machine, PartitionIndex partition, const Has
 }
 
 // In slices of 256 bytes, a resync of the largest partition (5 MB) alone takes about 12 s.
-// A journal doubles the bytes of each write, and staging on disk adds a pass over them.
+// A journal doubles the bytes of each write, and staging on disk logs them at 2 KB per fsync.
 uint64_t in_sync_limit_us(const topology::ClusterMap* map) {
   constexpr uint64_t kUsualUs = CopiesChecker::kInLineUs;
   const bool has_journal =
       map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
   const unsigned slowdown =
-      (has_journal ? 2U : 1U) * QUORIS_LIMIT("data: resyncs are staged on disk", 2U, 3U);
+      (has_journal ? 2U : 1U) * QUORIS_LIMIT("data: resyncs are staged on disk", 2U, 5U);
   return kUsualUs * QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, slowdown);
 }
 

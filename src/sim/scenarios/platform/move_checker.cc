@@ -15,6 +15,8 @@ void MoveChecker::on_turn(Machine& machine) {
 }
 
 void MoveChecker::on_client_reply(const ReplyEvent& reply) {
+  // The scenario may have made the index fail. GreenChecker judges its queries.
+  if (reply.command == "FT.SEARCH") return;
   if (!reply.error.starts_with("OOM") || !is_calm_since(reply.sent_us)) return;
   complain(fmt::format("{} us: without a new fault, node {} answers {} with {}", world().now_us(),
                        reply.node + 1, reply.command, reply.error));
