@@ -60,6 +60,11 @@ void Leadership::advance() {
       resync(node, position_report);
   }
   if (context_.now_us() < wait_until_us_) return;
+  // As in a handover, requests pause: the successor might not get a write at ONE.
+  if (context_.now_us() < replica_.successor_due_us() &&
+      !QUORIS_PLANTED("data: a primary that has given way serves requests")) {
+    return;
+  }
   if (is_sealed_ && !QUORIS_PLANTED("split: a sealed primary serves requests")) return;
   is_active_ = true;
   participant_.start();

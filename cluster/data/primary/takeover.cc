@@ -273,7 +273,8 @@ void Takeover::on_restart(NodeNumber node) {
   phase_ = Phase::gathering;
 }
 
-// Gives way only to a higher position, so the partition can't be passed back and forth.
+// Gives way only to a higher position, or while this replica has none. So the partition can't be
+// passed back and forth.
 void Takeover::give_way_if_behind() {
   const bool is_resyncing = phase_ == Phase::fetching || replica_.is_installing();
   if (!is_resyncing || has_given_way_ || context_.now_us() < began_us_ + kLongResyncUs) return;
@@ -291,7 +292,7 @@ void Takeover::give_way_if_behind() {
   if (QUORIS_PLANTED("data: a primary that is far behind keeps its partition")) return;
   QUORIS_REACHED("data: a primary that is far behind gives way");
   has_given_way_ = true;
-  context_.parts().propose_primary({.partition = index_, .epoch = entry_.epoch}, best);
+  replica_.give_way_to(best);
 }
 
 void Takeover::tick() {

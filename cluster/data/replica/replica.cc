@@ -98,12 +98,18 @@ void Replica::leave_stream(Epoch epoch) {
   leave_resync();
   mismatch_.reset();
   fetch_source_.reset();
+  successor_due_us_ = 0;
   awaits_room_ = false;
   epoch_ = epoch;
   is_in_sync_ = false;
   resync_sender_.begin_epoch(epoch);
   ++request_;
   tries_ = 0;
+}
+
+void Replica::give_way_to(NodeNumber successor) {
+  successor_due_us_ = context_.now_us() + member::timing().transfer_pause_us;
+  context_.parts().propose_primary(where(), successor);
 }
 
 void Replica::give_up_installation() {

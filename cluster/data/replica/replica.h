@@ -94,6 +94,11 @@ class Replica {
   void begin_epoch(Epoch epoch);
   // Prepares a new primary to copy a more up-to-date replica. Returns the request number.
   uint64_t begin_fetch(NodeNumber source);
+  // Proposes another primary in place of this one, whose takeover is unfinished.
+  void give_way_to(NodeNumber successor);
+
+  // Returns the time until which that proposal may end the epoch, or 0.
+  [[nodiscard]] uint64_t successor_due_us() const { return successor_due_us_; }
 
   // Returns the time of the last resync request or message.
   [[nodiscard]] uint64_t heard_us() const {
@@ -285,6 +290,7 @@ class Replica {
   uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
   std::optional<NodeNumber> fetch_source_;  // of this epoch's latest fetch
+  uint64_t successor_due_us_ = 0;
   bool awaits_room_ = false;  // position reports ask only for the size of the primary's replica
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
   std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends

@@ -23,7 +23,7 @@ void Replica::stop_for_memory(NodeNumber sender) {
   context_.incoming_memory().set_stopped(index_, true);
   awaits_room_ = true;
   report_position(context_.entry(index_)->primary.node);
-  if (context_.is_primary(index_)) context_.parts().propose_primary(where(), sender);
+  if (context_.is_primary(index_)) give_way_to(sender);
 }
 
 bool Replica::admits_change(NodeNumber sender, Epoch epoch, uint64_t bytes) {

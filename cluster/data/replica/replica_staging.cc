@@ -76,7 +76,7 @@ void Replica::retry_later() {
   // The source of a fetch has the data already, so its takeover needs no disk space.
   if (const auto source = std::exchange(fetch_source_, std::nullopt);
       source && !QUORIS_PLANTED("data: a primary that can't stage a fetch keeps its partition")) {
-    context_.parts().propose_primary(where(), *source);
+    give_way_to(*source);
   }
 }
 

@@ -6,16 +6,22 @@
 namespace quoris::sim::stories::takeover_test {
 namespace {
 
+// Makes kReplica1 miss more changes of x than a 16 KB backlog holds.
+const Hold& leave_replica_behind(ScriptedCluster& cluster, Connection& client) {
+  client.expect("SET x 0", "OK");
+  const Hold& changes = cluster.hold<data::Change>(kPrimaryX, {kReplica1});
+  for (int i = 0; i < 3; ++i) {
+    client.expect(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(8000))" 1 x)lua", "OK");
+  }
+  return changes;
+}
+
 TEST_CASE("takeover: an abandoned fetch holds up no other resync", "[sim][stories]") {
   tell("data: an abandoned fetch is still served", [] {
     ScriptedCluster cluster({.settings = {{"repl-backlog-size", "16kb"}}});
     Connection& client = cluster.connect();
     Connection& source = cluster.connect(kReplica2);
-    client.expect("SET x 0", "OK");
-    const Hold& changes = cluster.hold<data::Change>(kPrimaryX, {kReplica1});
-    for (int i = 0; i < 3; ++i) {
-      client.expect(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(8000))" 1 x)lua", "OK");
-    }
+    const Hold& changes = leave_replica_behind(cluster, client);
     const Hold& fetch = cluster.hold<data::DescentStart, data::LeafHashes>(kReplica2, {kReplica1});
     cluster.set_primary("x", kReplica1);
     cluster.await(fetch);
@@ -54,6 +60,31 @@ TEST_CASE("takeover: a primary that is far behind gives way", "[sim][stories]") 
     const uint64_t began_us = world.now_us();
     const std::string reply = client.ask("SET b 1");
     return reply == "OK" && world.now_us() - began_us < 3'000'000;  // the refill takes 8 s
+  });
+}
+
+TEST_CASE("takeover: a primary that has given way loses no write at ONE", "[sim][stories]") {
+  tell("data: a primary that has given way serves requests", [] {
+    ScriptedCluster cluster({.settings = {{"repl-backlog-size", "16kb"}}});
+    Connection& client = cluster.connect();
+    Connection& writer = cluster.connect(kReplica1);
+    writer.expect("CONSISTENCY WRITE ONE", "OK");
+    const Hold& changes = leave_replica_behind(cluster, client);
+    const Hold& report = cluster.hold<data::PositionReport>(kReplica2, {kReplica1});
+    const Hold& fetch = cluster.hold<data::DescentStart, data::LeafHashes>(kPrimaryX, {kReplica1});
+    cluster.set_primary("x", kReplica1);
+    cluster.run(500);
+
+    // It gives way, but the proposal takes longer to commit than the rest of the fetch.
+    for (const Role node : {kCoordinator, kReplica2, kSequencer, kPrimaryX, kPrimaryY})
+      cluster.set_disk_latency(node, 200'000);
+    cluster.release(changes);
+    cluster.release(report);
+    cluster.release(fetch);
+    cluster.hold<data::Change>(kReplica1, {kReplica2, kPrimaryX});
+    writer.expect("SET x 1", "OK");
+    cluster.run(2'000);
+    return client.ask("STRLEN x") == "1";
   });
 }
 
