@@ -287,7 +287,10 @@ Choice Sequencer::choose(Transaction& transaction) {
     return Choice::drop;
   }
   const auto is_unavailable = [this](PartitionIndex one) { return !sender_.is_available(one); };
-  if (!needs_any(transaction, is_unavailable)) {
+  // A commit record that can't reach a quorum would keep keys of healthy partitions locked.
+  const bool can_commit = PendingNotices::is_progress_possible(context_) ||
+                          QUORIS_PLANTED("transactions: a sequencer without a majority locks keys");
+  if (can_commit && !needs_any(transaction, is_unavailable)) {
     return pins_.delays(transaction) ? Choice::wait : Choice::run;
   }
   QUORIS_REACHED("data: a transaction waits for a partition");

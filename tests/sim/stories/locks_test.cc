@@ -26,6 +26,19 @@ TEST_CASE("locks: a read sees an acknowledged transaction", "[sim][stories]") {
        [] { return replies_behind_lock(kCoordinator, {"GET x"}) == "1"; });
 }
 
+TEST_CASE("locks: a sequencer without a majority takes none", "[sim][stories]") {
+  tell("transactions: a sequencer without a majority locks keys", [] {
+    const Roles survivors = {kPrimaryX, kPrimaryY, kSequencer};
+    ScriptedCluster cluster({.replicas = {{"x", survivors}, {"y", survivors}}});
+    cluster.kill(kReplicas);
+    cluster.run(2'000);
+    cluster.connect(kSequencer).send("MSET x 1 y 1");
+    Connection& client = cluster.connect(kPrimaryX);
+    client.send("GET x");
+    return client.has_reply() && client.replies() == "nil";
+  });
+}
+
 TEST_CASE("locks: a batched read sees an acknowledged transaction", "[sim][stories]") {
   tell("transactions: a batched read ignores locks",
        [] { return replies_behind_lock(kCoordinator, {"MGET x z"}) == "1 nil"; });
