@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/append_format.h"
+#include "base/fault_point.h"
 
 namespace quoris::sim {
 
@@ -44,7 +45,7 @@ void ScriptedClient::send(const std::vector<Words>& commands, Done done, uint64_
 }
 
 void ScriptedClient::send_until_ok(const std::vector<Words>& commands, Done done, int tries) {
-  send(commands, [this, commands, done = std::move(done), tries](const Replies& replies) {
+  const auto retry = [this, commands, done = std::move(done), tries](const Replies& replies) {
     if (tries <= 1 || are_all_ok(replies)) return done(replies);
     reconnect();
     ++retries_;
@@ -52,7 +53,11 @@ void ScriptedClient::send_until_ok(const std::vector<Words>& commands, Done done
       --retries_;
       send_until_ok(commands, done, tries - 1);
     });
-  });
+  };
+  // Through a tiny window, hundreds of reads go a few at a time.
+  const bool is_long = commands.size() > 200;
+  send(commands, retry,
+       kTimeoutUs * (is_long ? QUORIS_LIMIT("overload: a tiny window", 1U, 3U) : 1U));
 }
 
 void ScriptedClient::after(uint64_t delay_us, std::function<void()> callback) {
