@@ -58,6 +58,7 @@ def round_trips(size, partitions, documents):
         near = [query_ms(node) for node in nodes]
         for node in nodes:
             node.ask("FAULT", "DELAY", ROUND_TRIP_MS // 4)  # at both ends, in both directions
+        time.sleep(5)  # after a sudden delay, replicas forward their reads for a while
         return [(query_ms(node) - own) / ROUND_TRIP_MS for node, own in zip(nodes, near)]
     finally:
         cluster.remove()
