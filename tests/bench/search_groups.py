@@ -5,7 +5,7 @@ import time
 from load import cpu_ns, heading, row
 from search_load import PATIENCE_S, create, send, serving, wait_built
 from support.cluster import Cluster  # load.py has set the path
-from support.harness import start_quoris
+from support.harness import start_quoris, wait_until
 from support.process_memory import peak_bytes
 
 QUERY = ("FT.AGGREGATE index * GROUPBY 1 @kind REDUCE COUNT 0 REDUCE SUM 1 @price "
@@ -45,6 +45,10 @@ def query_ms(node):
     return min(times)
 
 
+def reads_locally(node):
+    return "answered from the local replica" in str(node.ask("TRACE", *QUERY))
+
+
 def round_trips(size, partitions, documents):
     """Returns the time that distance adds at each node, beginning with partition 0's primary."""
     cluster = Cluster("--partitions", str(partitions), "--enable-fault-command", "yes",
@@ -58,7 +62,9 @@ def round_trips(size, partitions, documents):
         near = [query_ms(node) for node in nodes]
         for node in nodes:
             node.ask("FAULT", "DELAY", ROUND_TRIP_MS // 4)  # at both ends, in both directions
-        time.sleep(5)  # after a sudden delay, replicas forward their reads for a while
+        if partitions == 1:  # after a sudden delay, replicas forward their reads for a while
+            wait_until(lambda: sum(map(reads_locally, nodes[1:])) == 2,
+                       "both replicas read locally", PATIENCE_S)
         return [(query_ms(node) - own) / ROUND_TRIP_MS for node, own in zip(nodes, near)]
     finally:
         cluster.remove()
