@@ -96,8 +96,9 @@ class Tiers(unittest.TestCase):
         self.assertRegex(real_time, r"build/asan .* 900 -L real-time -E soak one\|soak two ")
 
     def test_a_failure_of_any_step_fails_ci(self):
-        for step in ("install g++", "peers", "configure", "tidy", "build release", "older", "redis",
-                     "build asan hiredis", "build asan test", "ctest*-LE", "ctest*-L ", "fuzz"):
+        for step in ("install g++", "peers", "build tidy", "tidy", "build release", "older",
+                     "redis", "build asan hiredis", "build asan test", "ctest*-LE", "ctest*-L ",
+                     "fuzz"):
             with self.subTest(step=step):
                 status, last_line = self.run_script(".ci/run", fails=step + "*")
                 self.assertEqual(status, 1)
