@@ -10,7 +10,7 @@ from support.harness import ROOT, quoris_is_oracle, start_quoris
 sys.path.insert(0, os.path.join(ROOT, "tests/bench"))
 
 from command_costs import rules, table  # noqa: E402
-from command_costs.measurement import Side, commands_that_write  # noqa: E402
+from command_costs.measurement import PIPELINE_OPERATIONS, Side, commands_that_write  # noqa: E402
 from command_costs.requests import words_of  # noqa: E402
 from command_costs.rules import Costs  # noqa: E402
 from support.resp import Refused  # noqa: E402
@@ -70,6 +70,13 @@ class Rows(unittest.TestCase):
                 self.assertGreaterEqual(self.length_of_k(), length, "later rows need the data")
                 if "creates" in row.tags:
                     self.assertEqual(self.client.call("EXISTS", "d"), 1)
+
+    def test_a_row_with_subscribers_runs_only_whole_pipelines(self):
+        row, = table.parse_rows("== news: elements 2\n+ clients: SUBSCRIBE k\nPUBLISH k hello")
+        self.side.load(row.dataset, row.dataset.size)
+        calls = self.calls("publish")
+        next(self.side.samples_us(row))
+        self.assertEqual((self.calls("publish") - calls) % PIPELINE_OPERATIONS, 1, "the warm-up")
 
     def test_an_error_reply_is_noticed(self):
         for text in ("LLEN k", "GET k ; LLEN k", "MULTI ; LLEN k ; EXEC", "LLEN k => GET k"):

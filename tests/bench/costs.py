@@ -20,7 +20,7 @@ import sys
 
 from bench_peers import start_peer
 from command_costs import rules, table
-from command_costs.measurement import Side
+from command_costs.measurement import Side, warm_free_pages
 from command_costs.report import Report
 from cost import choices_of, positive, start_cluster
 from support.harness import QUORIS, ROOT, Server, need_quoris
@@ -64,9 +64,14 @@ def start_sides(stack, options):
     return sides
 
 
+def next_sample(series):
+    warm_free_pages()
+    return next(series)
+
+
 def cheapest(series, samples):
     """The lowest cost in each series. They take turns, so that all see the same noise."""
-    rounds = [{name: next(each) for name, each in series.items()} for _ in range(samples)]
+    rounds = [{name: next_sample(each) for name, each in series.items()} for _ in range(samples)]
     return {name: min(costs[name] for costs in rounds) for name in series}
 
 

@@ -4,6 +4,7 @@ import itertools
 import math
 import re
 import select
+import tempfile
 import time
 
 from command_costs.requests import request, varies
@@ -16,6 +17,7 @@ VARIANTS = 200  # distinct operations of a row with @r
 PREPARED_OPERATIONS = 100  # @j has two digits
 PREPARED_ELEMENTS = 40_000  # in all the values that one pipeline consumes
 PATIENCE_S = 60
+LOGGED_BYTES = 16 << 20  # enough for the logs of three nodes in one sample
 
 MARKER = b"end of the pipeline"
 ERROR = re.compile(rb"\r\n-([A-Za-z]{3,} [^\r]*)")
@@ -39,6 +41,15 @@ def exchange(client, requests):
 def is_asleep(server):
     with open(f"/proc/{server.pid}/stat", encoding="ascii") as file:
         return file.read().rpartition(") ")[2].startswith("S")
+
+
+def warm_free_pages():
+    """Leaves recently used pages for the logs. A virtual machine may return idle pages to its
+    host, and the time to get them back counts as the writer's CPU time."""
+    megabyte = bytes(1 << 20)
+    with tempfile.TemporaryFile(buffering=0) as file:
+        for _ in range(LOGGED_BYTES // len(megabyte)):
+            file.write(megabyte)
 
 
 def commands_that_write(client, key):
@@ -100,9 +111,10 @@ class Side:
         return self._samples_us([b"".join(map(encode, commands_that_write(self.client, "d")))])
 
     def _samples_us(self, operations):
-        moved = self._send(operations[:1])  # also warms up
-        depth = max(1, min(PIPELINE_OPERATIONS, PIPELINE_BYTES // moved))
-        source, count = itertools.cycle(operations), 1
+        depth = max(1, min(PIPELINE_OPERATIONS, PIPELINE_BYTES // self._bytes_of(operations[0])))
+        # A pipeline costs a write to each other connection, so its depth must not vary by side.
+        unit = depth if self.others else 1
+        source, count = itertools.cycle(operations), unit
         before = self._cpu_s()
         while True:
             for done in range(0, count, depth):
@@ -111,7 +123,22 @@ class Side:
             if spent >= SAMPLE_S:
                 yield spent / count * 1e6
                 before = self._cpu_s()
-            count = math.ceil(count * min(100, 1.3 * SAMPLE_S / spent))
+            count = unit * math.ceil(count / unit * min(100, 1.3 * SAMPLE_S / spent))
+
+    def _bytes_of(self, operation):
+        """Runs it once, which also warms up. Returns the bytes that all connections moved."""
+        self._drain_others()
+        moved = self._send([operation])
+        return moved + self._drain_others()
+
+    def _drain_others(self):
+        moved = 0
+        while self.others:
+            self._await_idle()
+            if not (received := self._read_others()):
+                break
+            moved += received
+        return moved
 
     def _prepared_samples_us(self, row):
         count = 1
@@ -144,12 +171,12 @@ class Side:
     def _send(self, operations):
         """Returns the bytes that all connections sent and received."""
         requests = b"".join(operations)
-        moved = len(requests) + exchange(self.client, requests)
-        if self.others:
-            ready = {descriptor for descriptor, _ in self.readable.poll(0)}
-            moved += sum(len(other.socket.recv(1 << 18)) for other in self.others
-                         if other.socket.fileno() in ready)
-        return moved
+        return len(requests) + exchange(self.client, requests) + self._read_others()
+
+    def _read_others(self):
+        ready = {descriptor for descriptor, _ in self.readable.poll(0)}
+        return sum(len(other.socket.recv(1 << 18)) for other in self.others
+                   if other.socket.fileno() in ready)
 
     def _set_up(self, step):
         prefix, _, command = step.partition(": ")
@@ -179,8 +206,8 @@ class Side:
             client.close()
         self.client, self.others, self.readable = None, [], select.poll()
 
-    def _cpu_s(self):
-        """Each node's CPU time, once replicas have caught up and deferred work has ended."""
+    def _await_idle(self):
+        """Waits until replicas have caught up and deferred work has ended."""
         for observer in self.observers:
             observer.send("EXISTS", "d")
         for observer in self.observers:
@@ -188,6 +215,9 @@ class Side:
         end = time.monotonic() + 0.3
         while not all(map(is_asleep, self.servers)) and time.monotonic() < end:
             time.sleep(0.0002)
+
+    def _cpu_s(self):
+        self._await_idle()
         return [server.cpu_s() for server in self.servers]
 
     def _spent_s(self, before):
