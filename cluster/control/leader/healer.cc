@@ -67,11 +67,15 @@ bool Healer::expects_replacement(const HealingFacts& facts) const {
   const topology::ClusterMap& map = facts.map;
   const auto may_replace = [&map](NodeNumber node) { return may_replace_member(map, node); };
   const auto is_due_soon = [&](NodeNumber node) {
-    return facts.view.look(node).down_us < topology::kReplaceAfterUs + kHealingRetryUs &&
-           holds_replicas(map, node);
+    const MemberView seen = facts.view.look(node);
+    // After a clean stop, the member is down in the map before gossip misses it.
+    const bool has_stopped = (seen.flags & membership::Notes::kLeaving) != 0 &&
+                             !QUORIS_PLANTED("healing: balancing follows a clean stop at once");
+    return (seen.down_us > 0 || has_stopped) &&
+           seen.down_us < topology::kReplaceAfterUs + kHealingRetryUs && holds_replicas(map, node);
   };
   return std::ranges::any_of(newcomers_, may_replace) &&
-         std::ranges::any_of(dead_members(facts, 1), is_due_soon) && !has_displaced_replicas(map) &&
+         std::ranges::any_of(dead_members(facts, 0), is_due_soon) && !has_displaced_replicas(map) &&
          !QUORIS_PLANTED("healing: balancing precedes a replacement");
 }
 

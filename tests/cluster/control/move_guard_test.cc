@@ -109,6 +109,21 @@ TEST_CASE("move guard: an equal node replaces a full one", "[control]") {
   CHECK(cluster.obstacle().empty());
 }
 
+TEST_CASE("move guard: balancing also awaits the replacement of a stopped member", "[control]") {
+  fails_with("healing: balancing follows a clean stop at once");
+  Healing cluster("aaaa", 16);
+  cluster.views[3].flags |= Notes::kLeaving;
+  cluster.run(1);
+  REQUIRE(cluster.member(3).state == MemberState::down);
+  cluster.add();
+  cluster.run(2);
+  CHECK_FALSE(cluster.holds(5));
+  cluster.kill(3);
+  cluster.run(15);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK_FALSE(cluster.waits(5));
+}
+
 TEST_CASE("move guard: a replacement whose share doesn't fit takes the dead member's replicas",
           "[control]") {
   fails_with("healing: balancing takes the room of a replacement");
