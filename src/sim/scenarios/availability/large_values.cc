@@ -132,9 +132,10 @@ class LargeTransfersScenario final : public FaultFreeScenario {
     }
     slow_down(replicas_[0]);
     // With four nodes, two of three observers then see slow probes to the primary. Beside a much
-    // faster replica, the first one would rightly be degraded.
-    slow_down(replicas_[1],
-              world().nodes() == 4 ? kLinkBytesPerSecond : 3 * kLinkBytesPerSecond / 2);
+    // faster replica, the first one would rightly be degraded. With a journal, any faster one is
+    // enough: disk backlogs read the values over the same links, and their lag adds up.
+    const bool are_equal = world().nodes() == 4 || context().options.has_follower;
+    slow_down(replicas_[1], are_equal ? kLinkBytesPerSecond : 3 * kLinkBytesPerSecond / 2);
     const std::string value = patterned_value(2 * kMiB);
     run_among_bystanders(rng, std::vector<Words>(7, {"SET", kLargeValueKey, value}),
                          value.size() + kMiB);
