@@ -17,6 +17,7 @@ TEST_CASE("availability: each scenario fails only with a planted bug", "[sim]") 
   check("worker-hang-ups", {{"server: a hang-up drops the rest of a pipeline"}});
   check("pin-expiry", {{"pins: an expiry ignores maxmemory", {.likely = 4}},
                        {"pins: a pin never expires", {.likely = 4}}});
+  check("sequencer-minority", {{"transactions: a sequencer without a majority locks keys"}});
   check("rolling-restart", {{"server: a draining node is ready", {.likely = 2}},
                             {"messages: a planned stop counts as a loss", {.likely = 2}}});
 }

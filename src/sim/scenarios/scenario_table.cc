@@ -75,6 +75,7 @@ extern const ScenarioRow kRoundTripsScenario;
 extern const ScenarioRow kSameSeedsScenario;
 extern const ScenarioRow kRollingRestartScenario;
 extern const ScenarioRow kSecondFounderScenario;
+extern const ScenarioRow kSequencerMinorityScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlotOrderScenario;
 extern const ScenarioRow kSlowReadersScenario;
@@ -176,6 +177,7 @@ constexpr std::array kScenarioRows = {
     &kSameSeedsScenario,             //
     &kRollingRestartScenario,        //
     &kSecondFounderScenario,         //
+    &kSequencerMinorityScenario,     //
     &kShortLivedKeysScenario,        //
     &kSlotOrderScenario,             //
     &kSlowReadersScenario,           //

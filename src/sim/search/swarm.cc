@@ -340,7 +340,8 @@ void Swarm::draw_scenarios() {
   // These have draws of their own, because a larger urn would change the runs of known seeds.
   const ScenarioRow* const standby = find_scenario("standby");
   const std::array apart = {find_scenario("large-transfers"), standby,
-                            find_scenario("greedy-clients"), find_scenario("resending-clients")};
+                            find_scenario("greedy-clients"), find_scenario("resending-clients"),
+                            find_scenario("sequencer-minority")};
   for (const ScenarioRow* row : apart) {
     if (row == standby && !is_open("follower")) continue;
     if (options_.upgrade_from != nullptr || !rng(row->name).chance(row->permille)) continue;
