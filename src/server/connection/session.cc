@@ -42,7 +42,10 @@ bool Session::has_backlog() const {
   const bool awaits_pop =
       (awaits_requests || output_.is_on_hold) && may_block && reader_.buffered() < kReadPerTurnMax;
   if (output_.is_held && connections_.storage_.durability().is_log_over_budget()) return true;
-  return progress.is_behind || (awaits_barrier && fills_its_share(reader_.buffered())) ||
+  const bool waits_briefly =
+      awaits_barrier || (postponed_ && connections_.client_pause().is_brief() &&
+                         !QUORIS_PLANTED("split: a held client's input is read without limit"));
+  return progress.is_behind || (waits_briefly && fills_its_share(reader_.buffered())) ||
          ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop);
 }
 

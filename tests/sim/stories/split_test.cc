@@ -1,6 +1,7 @@
 // What clients see of the split: docs/internals/rebalancing.md, "The split".
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "tests/sim/stories/scripted_cluster.h"
 
@@ -73,6 +74,20 @@ TEST_CASE("split: the held commands of a client that hangs up still run", "[sim]
   f.resume();
   f.cluster.await_split();
   CHECK(f.client.ask("MGET x y") == "2 2");
+}
+
+TEST_CASE("split: a held client's long pipeline waits in its socket", "[sim][stories]") {
+  tell("split: a held client's input is read without limit", [] {
+    Fixture f;
+    Connection& observer = f.cluster.connect();
+    f.seal();
+    const int before = observer.info_field("total_net_input_bytes");
+    f.client.send_pipeline(std::vector<std::string>(300, "SET x " + std::string(10'000, 'v')));
+    const int bytes = observer.info_field("total_net_input_bytes") - before;
+    f.resume();
+    const std::string replies = f.client.replies();
+    return bytes < 1'000'000 && replies.find('-') == std::string::npos && replies.ends_with("OK");
+  });
 }
 
 TEST_CASE("split: a write after a lapsed hold fails without effect", "[sim][stories]") {
