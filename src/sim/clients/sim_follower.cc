@@ -31,7 +31,7 @@ void SimFollower::close() {
 void SimFollower::poll() {
   constexpr uint64_t kSilenceUs = 4 * kUsPerSecond;
   if (!is_connected()) return;
-  if (Machine& source = world_.machine(machine_); source.is_serving()) {
+  if (Machine& source = world_.machine(machine_); source.node() != nullptr) {
     secret_ = source.node()->storage().store().db(DbIndex{0}).secret();
   }
   if (!asker_.received.empty()) heard_us_ = world_.now_us();
