@@ -125,6 +125,7 @@ class PlatformScenario final : public Scenario {
 
   // The standby's flags name only the source's first machine, which the platform may delete.
   void add_standby() {
+    expect_large_partitions();  // partition 0 holds the journal
     World::Options options = world().options();
     options.seed = rng_.below(UINT64_MAX);
     options.is_growable = rng_.chance(500);
@@ -160,13 +161,17 @@ class PlatformScenario final : public Scenario {
     check_recovery();
   }
 
+  // In that point's tiny blocks, a slow disk needs a minute to stage one partition.
+  void expect_large_partitions() {
+    if (context().options.disk_latency_us > 10 * kUsPerMs)
+      context().fault_points.disable("data: resyncs are staged on disk");
+  }
+
   void load_ballast() {
     const SimOptions& options = context().options;
     if (!has_platform_flag(options, "maxmemory") && !has_platform_flag(options, "memory-limit"))
       return;
-    // In that point's tiny blocks, such a disk needs a minute to stage one partition.
-    if (options.disk_latency_us > 10 * kUsPerMs)
-      context().fault_points.disable("data: resyncs are staged on disk");
+    expect_large_partitions();
     ballast_.emplace(world(), sites_.front().clients.keys(), is_cache_);
     steps_.then([this] { ballast_->load(); });
     steps_.await([this] { return ballast_->is_loaded() ? "" : "the memory does not fill"; });
