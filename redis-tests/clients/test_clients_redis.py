@@ -203,17 +203,21 @@ class Benchmark(RedisTools):
         self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
         return done.stdout
 
+    def assert_has_rate(self, output, name):
+        # A test that ends within a millisecond has the rate inf.
+        self.assertRegex(output, rf"{re.escape(name)}: ([\d.]+|inf) requests per second")
+
     def test_the_usual_five(self):
         output = self.run_benchmark("-t", "ping,set,get,incr,mset")
         for name in ("PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)"):
-            self.assertRegex(output, rf"{re.escape(name)}: [\d.]+ requests per second")
+            self.assert_has_rate(output, name)
 
     def test_all_of_its_tests(self):
         for more in ((), ("-P", "16")):
             output = self.run_benchmark("-n", "1000", *more)
             for name in ("PING_INLINE", "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN",
                          "LRANGE_600 (first 600 elements)", "MSET (10 keys)"):
-                self.assertRegex(output, rf"{re.escape(name)}: [\d.]+ requests per second")
+                self.assert_has_rate(output, name)
 
     def test_deep_pipelines_many_clients_and_large_values(self):
         self.run_benchmark("-t", "set,get", "-P", "500", "-c", "200", "-r", "1000")
