@@ -663,11 +663,9 @@ void Replication::on_link_up(NodeNumber member, bus::LinkKind link) {
 void Replication::on_link_down(NodeNumber member, bus::LinkKind link) {
   if (link != bus::LinkKind::data) return;
   links_.push_back({.member = member, .is_up = false});
-  // Messages were in the link's queue, and their channels are no longer known.
-  if (congested_since_us_.contains(member) && audience_ != nullptr &&
-      audience_->has_subscribers(member)) {
-    message_backlogs_[member].note_all_lost();
-  }
+  // Messages were in the link's queue, and their channels are no longer known. Neither are the
+  // member's subscriptions, because a silent member is marked down before its link breaks.
+  if (congested_since_us_.contains(member)) message_backlogs_[member].note_all_lost();
   has_events_ = true;
 }
 

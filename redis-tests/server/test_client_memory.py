@@ -6,6 +6,7 @@ import unittest
 
 from support.cluster import ClusterTest
 from support.harness import quoris_is_oracle, start_quoris, wait_until
+from support.metrics import read_metrics
 from support.ports import free_port
 from support.resp import Closed, encode
 
@@ -164,7 +165,9 @@ class ThreeNodes(Checks, ClusterTest):
         publisher.send_raw(message[:-1])
         replica.hold()
         publisher.send_raw(message[-1:])
-        wait_until(lambda: primary.state_of(replica.name) == "DOWN", "the replica is down", 30)
+        link = f'node="{replica.name}",link="data"'
+        wait_until(lambda: not read_metrics(primary.call("METRICS"))["quoris_link_up"][link],
+                   "the link has broken", 30)
         replica.release()
-        with contextlib.suppress(Closed, ConnectionError):  # only silence is wrong
+        with self.assertRaises((Closed, ConnectionError)):
             subscriber.read(30)
