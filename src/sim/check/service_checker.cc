@@ -22,7 +22,7 @@ bool reports_outage(std::string_view error) {
   static constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"BUSY ", "CLOSED by the node", "CLUSTERDOWN", "LOADING", "MISCONF", "NOPRIMARY", "TRYAGAIN",
        "UNAVAILABLE", "UNCERTAIN", "the connection broke"});
-  if (error.find("some of the keys: OOM ") != std::string_view::npos) return false;
+  if (cause_of(error).starts_with("OOM ")) return false;
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return error.starts_with(prefix); });
 }
 
@@ -111,8 +111,8 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
   const bool is_full_sync = reply.error == command::errors::kCopyingSource ||
                             reply.error == server::kPromotionWhileLoading;
-  const bool awaits_resync =
-      reply.sent_us < outrun_until_us_ && reply.is_at_all && reply.error.starts_with("UNAVAILABLE");
+  const bool awaits_resync = reply.sent_us < outrun_until_us_ && reply.is_at_all &&
+                             cause_of(reply.error).starts_with("UNAVAILABLE");
   const bool has_failed = is_outage &&
                           !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
                           !excuse_if(is_full_sync, Excuse::service_replicaof) &&

@@ -6,6 +6,7 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/transport/pipe.h"
+#include "command/errors.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -95,7 +96,8 @@ bool FaultPointHits::explains_error(const ReplyEvent& reply) const {
   const auto has_met = [&](Harm harm, size_t node) { return count(harm, node, reply.sent_us) > 0; };
   // A read whose vote fails gets -NOPRIMARY.
   const bool lacks_replica = reply.is_at_all && reply.sent_us < resyncs_until_us_;
-  if (lacks_replica && (is("UNAVAILABLE") || is("NOPRIMARY"))) return true;
+  const std::string_view cause = cause_of(reply.error);
+  if (lacks_replica && (cause.starts_with("UNAVAILABLE") || is("NOPRIMARY"))) return true;
   if (!is("UNCERTAIN") && !is("NOPRIMARY")) return false;
   return has_met(Harm::given_up, reply.node) || has_met(Harm::refused, kAnyMachine) ||
          (has_met(Harm::dropped_result, kAnyMachine) &&
@@ -109,6 +111,11 @@ bool FaultPointHits::explains(const ReplyEvent& reply) const {
   const auto hits = [&](Harm harm) { return count(harm, kAnyMachine, reply.sent_us); };
   return reply.sent_us < resyncs_until_us_ ||
          hits(Harm::restarted) + hits(Harm::given_up) >= kRepeatedHits;
+}
+
+std::string_view cause_of(std::string_view error) {
+  constexpr std::string_view kPrefix = command::errors::kDoneInPart.substr(1);
+  return error.starts_with(kPrefix) ? error.substr(kPrefix.size()) : error;
 }
 
 ReplyEvent reply_event_of(const Operation& operation) {

@@ -43,6 +43,9 @@ class FaultPointHits {
   uint64_t resyncs_until_us_ = 0;
 };
 
+// Returns the error of the failed part if a command was applied in part, or else the error itself.
+[[nodiscard]] std::string_view cause_of(std::string_view error);
+
 // Describes an operation of the register clients as scripted clients report theirs.
 [[nodiscard]] ReplyEvent reply_event_of(const Operation& operation);
 

@@ -70,6 +70,10 @@ TEST_CASE("excuses: a fault point excuses only what it can have hit", "[sim]") {
 
   fire("data: a replica drops out of sync");
   CHECK(bench.hits.explains(at_all));
+  CHECK(bench.hits.explains(
+      {.command = "MSET",
+       .error = "UNCERTAIN the command was applied to only some of the keys: UNAVAILABLE",
+       .is_at_all = true}));
   CHECK_FALSE(bench.hits.explains({.command = "SET", .error = "UNAVAILABLE"}));
   CHECK_FALSE(bench.hits.explains(uncertain));
 
