@@ -246,7 +246,9 @@ class Faults(Restoring):
     def test_hints_and_read_repair_keep_their_database(self):
         first, _, third = self.nodes.nodes
         for db in DATABASES:
-            selected(self, first, db).call("CONSISTENCY", "ALL", "MSET", "a", db, "b", db, "c", db)
+            writer = selected(self, first, db)
+            for key in "abc":  # an MSET replies when the replicas have prepared it, not applied it
+                writer.call("CONSISTENCY", "ALL", "SET", key, db)
         clients = {db: selected(self, third, db) for db in DATABASES}
         self.assertEqual(clients[15].call("FAULT", "CORRUPT", "c"), b"OK")
         self.assertEqual(clients[15].call("CONSISTENCY", "ALL", "GET", "c"), b"15")

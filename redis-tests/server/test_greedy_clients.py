@@ -71,7 +71,6 @@ class Site:
         node = self.nodes[0]
         for words in map(str.split, ("SELECT 1", "FLUSHDB", "SELECT 0", "FLUSHDB", "SCRIPT FLUSH")):
             self.wait(lambda words=words: node.call(*words), "the trial's data is deleted")
-        self.wait(lambda: self._used_memory() < self.used_before + KEPT_BUFFERS, "memory returns")
         self.acknowledged = self.wait(lambda: self.bystanders[1].call("INCR", "count"),
                                       "others write")
 
@@ -111,6 +110,7 @@ class Site:
         first, last = self.wait(lambda: self.nodes[0].call("MGET", *COUNTERS), "counters are read")
         assert first == last, "half of a transaction stays"
         self.clean_up()
+        self.wait(lambda: self._used_memory() < self.used_before + KEPT_BUFFERS, "memory returns")
         assert self.peak() <= LIMIT, f"peaks: {[peak_bytes(n.pid) // MIB for n in self.nodes]} MiB"
 
     def restart_primary(self):
