@@ -103,7 +103,8 @@ class Site:
         growth = min(peak_bytes(pid) - before for pid, before in idle.items())
         is_wasted = growth < sum(map(len, requests)) // 2 - MIB
         limit = DATA_LIMIT * (2 / 3 if is_wasted else 0.9)
-        return not (clients.refusal or clients.outage) and self.peak() <= limit
+        has_failed = clients.refusal or clients.outage or clients.is_malformed
+        return not has_failed and self.peak() <= limit
 
     def check(self):
         self.check_bystanders()

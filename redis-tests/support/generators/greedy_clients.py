@@ -142,6 +142,7 @@ class GreedyClients:
 
     def __init__(self, node, requests):
         self.refusal = self.outage = None
+        self.is_malformed = False
         self.unsent = {node.client().socket: memoryview(request + encode(["PING", END]))
                        for request in requests}
         self.tails = dict.fromkeys(self.unsent, b"")
@@ -189,5 +190,6 @@ class GreedyClients:
         if b"-" in seen:
             self.refusal = self.refusal or (REFUSAL.search(seen) or [None])[0]
             self.outage = self.outage or (OUTAGE.search(seen) or [None])[0]
+            self.is_malformed = self.is_malformed or b"-ERR syntax error" in seen
         if END in self.tails[connection]:
             del self.unsent[connection]
