@@ -269,11 +269,6 @@ class OfFunctions(Restoring):
         self.refused("quoris.functions is damaged", copy, *to)
 
 
-def time_ms(node):
-    seconds, microseconds = map(int, node.call("TIME"))
-    return seconds * 1000 + microseconds // 1000
-
-
 class OfWhatIsOwed(Restoring):
     def test_writes_that_their_primaries_never_had_are_in_the_backup(self):
         cluster = self.cluster(3)
@@ -286,9 +281,7 @@ class OfWhatIsOwed(Restoring):
             for words in (("SET", "changed", "alone"), ("DEL", "deleted"), ("SET", "newer", "lost"),
                           ("SET", "new", "1", "PXAT", 4_000_000_000_000)):
                 client.call(*words)
-        written_ms = time_ms(alone)  # clocks decide the conflict, and this one may be ahead
-        cluster.wait(lambda: all(time_ms(node) > written_ms for node in cluster.others(alone)),
-                     "their time is later", 5.0)
+        cluster.wait_later_than(alone)
         cluster.wait(lambda: other.reply("SET", "newer", "newer") == "+OK\r\n",
                      "the others go on", 5.0)
         copies = self.backups(*[node.data for node in cluster.nodes])

@@ -48,7 +48,7 @@ class Owing(ClusterTest):
                 self.assertIn(b"UNAVAILABLE",
                               client.ask("CONSISTENCY", level, "SET", "one", "3").raw)
         self.assertEqual(owed(alone), 43)
-        # These are newer on the other side.
+        cluster.wait_later_than(alone)
         cluster.wait(lambda: all(other.reply("SET", names[number], "newer") == "+OK\r\n"
                                  for number in (0, 20)), "the others go on", 5.0)
 
@@ -93,6 +93,7 @@ class Owing(ClusterTest):
         levels = ("ANY", "ONE", "QUORUM", "STRONG")
         for level in (*levels, "expired", "kept"):
             self.assertEqual(alone.ask("CONSISTENCY", "ANY", "SET", level, "late"), "OK")
+        cluster.wait_later_than(alone)
         for level in levels:
             cluster.wait(lambda level=level: other.reply("CONSISTENCY", level, "DEL", level) ==
                          ":0\r\n", "the others go on", 5.0)

@@ -108,14 +108,9 @@ class Hints(ClusterTest):
             self.assertIn("-UNAVAILABLE", isolated.reply("CONSISTENCY", "ANY", *command.split()))
         self.assertEqual(isolated.info("replication")["hints_pending"], "7")
 
-        def time_ms(node):
-            seconds, microseconds = map(int, node.call("TIME"))
-            return seconds * 1000 + microseconds // 1000
-
         keys = range(130)
         isolated.call("MSET", *[word for key in keys for word in (key, "older")])
-        written_ms = time_ms(isolated)
-        cluster.wait(lambda: time_ms(primary) > written_ms + 100, "its time is later", RETURN_S)
+        cluster.wait_later_than(isolated)
         primary.call("MSET", *[word for key in keys for word in (key, "newer")])
         isolated.call("FAULT", "CLEAR")
         cluster.wait(lambda: isolated.info("replication")["hints_pending"] == "0",

@@ -262,6 +262,7 @@ class Faults(Restoring):
         clients[1].call("CONSISTENCY", "ANY", "SET", "c", "loses against a later DEL")
         local = [clients[db].call("CONSISTENCY", "ONE", "MGET", "a", "b") for db in DATABASES]
         self.assertEqual(local, [[b"0", b"0"], [b"hinted", b"1"], [b"15", None]])
+        self.nodes.wait_later_than(third)
         remover = selected(self, first, 1)
         self.nodes.wait(lambda: remover.call("DEL", "c") is not None, "it is deleted", DOWN_S)
         third.kill()

@@ -410,6 +410,17 @@ class Cluster:
         self.wait(lambda: "UNAVAILABLE" in node.reply("SET", "asked", "1"),
                   "it knows that it is cut off", CUT_OFF_S)
 
+    def wait_later_than(self, writer):
+        """Returns once a write at another node wins over all that `writer` has taken. Versions
+        count in milliseconds, and its clock may be ahead."""
+        def time_ms(node):
+            seconds, microseconds = map(int, node.call("TIME"))
+            return seconds * 1000 + microseconds // 1000
+
+        written_ms = time_ms(writer)
+        self.wait(lambda: all(time_ms(node) > written_ms + 100 for node in self.others(writer)),
+                  "their time is later", RETURN_S)
+
     def describe(self):
         lines = []
         for node in self.nodes:
