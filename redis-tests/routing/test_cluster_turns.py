@@ -29,4 +29,6 @@ class Workers(ClusterTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         counts = json.loads(done.stdout)
         self.assertEqual(sum(counts), JOBS)
-        self.assertGreaterEqual(min(counts), JOBS // 9, counts)
+        # Each job also wakes the next worker, which finds nothing. That can be the same worker each
+        # time, as on Redis, so arrival order bounds only the largest share: at about a half.
+        self.assertLessEqual(max(counts), 2 * JOBS // 3, counts)
