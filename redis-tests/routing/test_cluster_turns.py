@@ -27,8 +27,9 @@ class Workers(ClusterTest):
             env=script_environment(), capture_output=True, text=True, timeout=RUN_DEADLINE_S,
             check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        counts = json.loads(done.stdout)
+        counts, wakeups = json.loads(done.stdout)
         self.assertEqual(sum(counts), JOBS)
         # Each job also wakes the next worker, which finds nothing. That can be the same worker each
         # time, as on Redis, so arrival order bounds only the largest share: at about a half.
         self.assertLessEqual(max(counts), 2 * JOBS // 3, counts)
+        self.assertGreaterEqual(min(wakeups), JOBS // 3, wakeups)

@@ -1,4 +1,5 @@
-// One BullMQ worker per port, and jobs that come one at a time. Prints each worker's count.
+// One BullMQ worker per port, and jobs that come one at a time. Prints each worker's count of jobs,
+// and each worker's count of wake-ups.
 //
 //     node shared_jobs.cjs <jobs> <port>...
 "use strict";
@@ -10,7 +11,15 @@ const at = (port) => ({ connection: { host: "127.0.0.1", port } });
 
 async function main() {
   const counts = ports.map(() => 0);
-  const workers = ports.map((port, i) => new Worker("shared", async () => ++counts[i], at(port)));
+  const wakeups = ports.map(() => 0);
+  const workers = ports.map((port, i) => {
+    class CountingWorker extends Worker {
+      waitForJob(...args) {
+        return super.waitForJob(...args).finally(() => ++wakeups[i]);
+      }
+    }
+    return new CountingWorker("shared", async () => ++counts[i], at(port));
+  });
   await Promise.all(workers.map((worker) => worker.waitUntilReady()));
   const queue = new Queue("shared", at(ports[0]));
   for (let added = 1; added <= jobs; ++added) {
@@ -18,7 +27,7 @@ async function main() {
     do await sleep(20);
     while ((await queue.getCompletedCount()) < added);
   }
-  console.log(JSON.stringify(counts));
+  console.log(JSON.stringify([counts, wakeups]));
   process.exit(0);
 }
 
