@@ -25,7 +25,8 @@ include(QuorisTargets)
 quoris_group(core MODULES base resp store persistence topology fault bus contract)
 quoris_group(commands MODULES rdb command types script access)
 quoris_group(replication MODULES data member)
-quoris_group(requests MODULES stats runtime storage connection exec routing interop node)
+quoris_group(requests MODULES stats runtime storage connection exec routing sites node)
+quoris_group(operations MODULES view config sentinel switchover monitoring admin)
 quoris_group(consensus COLD MODULES raft membership control)
 quoris_group(utilities COLD MODULES settings tools http)
 
@@ -61,20 +62,33 @@ quoris_library(connection DIR src/server/connection DEPS base resp store persist
                contract member settings stats runtime storage)
 quoris_library(exec DIR src/server/exec DEPS base resp store persistence rdb command script access
                search contract member settings stats runtime storage connection)
-quoris_library(routing DIR src/server/routing DEPS base resp store persistence command access
-               search topology contract member settings stats runtime storage connection exec)
-quoris_library(interop DIR src/server/interop DEPS base resp store persistence rdb command script
-               types search topology contract member settings stats runtime storage connection exec
-               routing)
-quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
-               topology contract member settings stats runtime storage connection exec routing
-               interop search)
-quoris_library(node DIR src/server/node DEPS base member settings stats runtime storage connection
-               exec routing interop admin)
+quoris_library(routing DIR src/routing DEPS base resp store persistence command access search
+               topology contract member settings stats runtime storage connection exec)
+quoris_library(sites DIR src/sites DEPS base resp store persistence rdb command script types search
+               topology contract member settings stats runtime storage connection exec routing)
+quoris_library(view DIR src/view DEPS base resp store persistence command script access search
+               topology contract member settings stats runtime storage connection exec routing)
+quoris_library(config DIR src/config DEPS base resp store persistence command script access search
+               topology contract member settings stats runtime storage connection exec routing view)
+quoris_library(sentinel DIR src/sentinel DEPS base resp store persistence command script access search
+               topology contract member settings stats runtime storage connection exec routing sites
+               view config)
+quoris_library(switchover DIR src/switchover DEPS base resp store persistence command script access
+               search topology contract member settings stats runtime storage connection exec routing
+               sites view config sentinel)
+quoris_library(monitoring DIR src/monitoring DEPS base resp store persistence command script access
+               search topology contract member settings stats runtime storage connection exec routing
+               sites view config sentinel switchover)
+quoris_library(admin DIR src/admin DEPS base resp store persistence command script access search
+               topology contract member settings stats runtime storage connection exec routing sites
+               view config sentinel switchover monitoring)
+quoris_library(node DIR src/node DEPS base member settings stats runtime storage connection exec
+               routing sites view config sentinel switchover monitoring admin)
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
                                          topology contract control data member sim_env rdb search
-               settings stats runtime storage connection exec routing interop admin node)
+               settings stats runtime storage connection exec routing sites view config sentinel
+               switchover monitoring admin node)
 quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command types persistence raft
                                         topology control data search)
 quoris_library(http DIR src/http COLD DEPS base resp types)

@@ -16,10 +16,13 @@
 #include <string>
 #include <vector>
 
+#include "admin/rows/rows.h"
 #include "base/text.h"
 #include "cluster/control/offline/check.h"
 #include "cluster/control/offline/recover.h"
 #include "command/docs_page.h"
+#include "config/start_users.h"
+#include "monitoring/verdict/condition_pages.h"
 #include "net/event_loop.h"
 #include "net/files.h"
 #include "net/mapped_file.h"
@@ -33,9 +36,6 @@
 #include "program/client_edge.h"
 #include "program/entry.h"
 #include "program/server.h"
-#include "server/admin/rows/rows.h"
-#include "server/admin/start_users.h"
-#include "server/admin/verdict/condition_pages.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"

@@ -23,7 +23,7 @@ struct Notification {
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
     // Like `question`, but `subject` begins with a database byte.
     question_in_database = 9,
-    // src/server/admin/cluster_wide defines the contents of these.
+    // src/admin/cluster_wide defines the contents of these.
     barrier = 10,       // asks whether a pause or a setting is in force
     slowlog = 11,       // reads or resets the slow log
     monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER
@@ -33,7 +33,7 @@ struct Notification {
     // message_order.h defines the contents of these.
     ordered_message = 20,
     message_clock = 21,
-    // src/server/routing/shared_table.h defines the contents of these.
+    // src/routing/shared_table.h defines the contents of these.
     subscriptions = 22,
     subscriptions_sync = 23,
     scripts = 24,
@@ -50,13 +50,13 @@ struct Notification {
     // Needs Feature::client_limits.
     messages_lost = 42,
     message_tally = 43,  // see message_tally.h; needs Feature::client_limits
-    filter_lease = 41,   // see src/server/routing/messages/message_filter.h
+    filter_lease = 41,   // see src/routing/messages/message_filter.h
     // `text` lists the followers that the sender serves.
     followers = 46,
-    // Permits to pop (src/server/routing/blocking/protocol.h). These need Feature::wait_turns.
+    // Permits to pop (src/routing/blocking/protocol.h). These need Feature::wait_turns.
     turn_report = 64,
     turn_offer = 65,
-    // See src/server/routing/search/protocol.h. Needs Feature::query_jobs.
+    // See src/routing/search/protocol.h. Needs Feature::query_jobs.
     search_job = 80,
     // Asks for bytes of the node's disk backlog.
     backlog_read = 51,

@@ -2,7 +2,7 @@
 //
 // Beside the values in force, the map keeps the declarations that were adopted last. Only a
 // different declaration changes a value, so a restart with an adopted one undoes no command.
-// src/server/admin/declared decides what is adopted. Pure.
+// src/config/declared decides what is adopted. Pure.
 #pragma once
 
 #include <optional>

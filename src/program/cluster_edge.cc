@@ -15,19 +15,19 @@
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/options.h"
 #include "cluster/control/peer_directory.h"
+#include "config/declared/declaration.h"
+#include "config/map_functions.h"
+#include "config/map_settings.h"
 #include "net/files.h"
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
 #include "program/cluster_listener.h"
 #include "program/standalone_files.h"
-#include "server/admin/declared/declaration.h"
-#include "server/admin/failover/role_file.h"
-#include "server/admin/map/map_functions.h"
-#include "server/admin/map/map_settings.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
 #include "server/settings/versions.h"
+#include "switchover/role_file.h"
 
 namespace quoris::program {
 

@@ -1,6 +1,6 @@
 #include "program/http_edge.h"
 
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 
 namespace quoris::program {
 

@@ -10,9 +10,9 @@
 #include "base/env.h"
 #include "http/port.h"
 #include "net/event_loop.h"
+#include "node/node.h"
 #include "program/encryption.h"
 #include "program/tcp_port.h"
-#include "server/node/node.h"
 
 namespace quoris::program {
 

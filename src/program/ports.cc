@@ -3,8 +3,8 @@
 #include <deque>
 #include <utility>
 
+#include "admin/cluster/cluster_admin.h"
 #include "base/join_strings.h"
-#include "server/admin/cluster/cluster_admin.h"
 #include "server/settings/special_settings.h"
 
 namespace quoris::program {

@@ -13,11 +13,11 @@
 #include "base/env.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
+#include "node/node.h"
 #include "program/cluster_listener.h"
 #include "program/encryption.h"
 #include "program/http_edge.h"
 #include "program/tcp_port.h"
-#include "server/node/node.h"
 
 namespace quoris::program {
 

@@ -15,19 +15,19 @@
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
+#include "config/map_watch.h"
+#include "config/start_users.h"
+#include "monitoring/readiness.h"
 #include "net/crash_report.h"
 #include "net/files.h"
 #include "net/sockets.h"
 #include "persistence/manifest.h"
 #include "program/standalone_files.h"
-#include "server/admin/failover/failover.h"
-#include "server/admin/map/map_watch.h"
-#include "server/admin/monitoring/readiness.h"
-#include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/special_settings.h"
 #include "server/settings/versions.h"
+#include "switchover/failover.h"
 
 namespace quoris::program {
 

@@ -26,11 +26,11 @@
 #include "net/uv_rng.h"
 #include "net/uv_timers.h"
 #include "net/uv_transport.h"
+#include "node/node.h"
 #include "persistence/data_directory.h"
 #include "program/cluster_edge.h"
 #include "program/encryption.h"
 #include "program/ports.h"
-#include "server/node/node.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::program {

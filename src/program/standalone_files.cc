@@ -9,9 +9,9 @@
 #include "persistence/paths.h"
 #include "persistence/record_file.h"
 #include "persistence/recovery.h"
-#include "server/admin/failover/role_file.h"
 #include "server/exec/scripts/functions.h"
 #include "store/catalog_key.h"
+#include "switchover/role_file.h"
 
 namespace quoris::program {
 namespace {

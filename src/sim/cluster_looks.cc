@@ -16,7 +16,7 @@
 #include "cluster/topology/planner.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 
 namespace quoris::sim {
 

@@ -4,7 +4,7 @@
 
 #include "cluster/data/replicator.h"
 #include "cluster/member/member.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "server/storage/indexing.h"
 #include "store/journal/stored_journal.h"
 

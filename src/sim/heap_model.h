@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "server/node/node.h"
+#include "node/node.h"
 
 namespace quoris::sim {
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "admin/cluster/cluster_admin.h"
 #include "base/assert.h"
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
@@ -14,14 +15,13 @@
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
-#include "server/admin/cluster/cluster_admin.h"
-#include "server/admin/failover/failover.h"
-#include "server/admin/map/map_settings.h"
-#include "server/admin/monitoring/status_report.h"
+#include "config/map_settings.h"
+#include "monitoring/status_report.h"
 #include "server/settings/versions.h"
 #include "sim/cluster_looks.h"
 #include "sim/heap_model.h"
 #include "sim/world.h"
+#include "switchover/failover.h"
 
 namespace quoris::sim {
 

@@ -19,12 +19,12 @@
 #include <utility>
 #include <vector>
 
+#include "admin/rows/rows.h"
 #include "cluster/control/control.h"
 #include "cluster/member/contract/busy.h"
 #include "cluster/member/member.h"
+#include "node/node.h"
 #include "persistence/data_directory.h"
-#include "server/admin/rows/rows.h"
-#include "server/node/node.h"
 #include "sim/env/sim_host.h"
 #include "sim/env/sim_loop.h"
 #include "sim/env/sim_network.h"

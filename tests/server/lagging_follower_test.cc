@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "server/interop/journal/disk_backlog.h"
 #include "server/storage/local_journal.h"
+#include "sites/journal/disk_backlog.h"
 #include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 

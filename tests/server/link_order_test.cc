@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "routing/remote_request.h"
 #include "server/exec/link_gate.h"
-#include "server/interop/replicaof/link_sequencer.h"
-#include "server/routing/remote_request.h"
+#include "sites/replicaof/link_sequencer.h"
 #include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 

@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
+#include "admin/rows/rows.h"
 #include "base/assert.h"
-#include "server/admin/rows/rows.h"
-#include "server/node/node.h"
+#include "node/node.h"
 #include "sim/env/sim_env.h"
 #include "sim/env/sim_host.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "rdb/module_value.h"
-#include "server/interop/replicaof/replicaof.h"
+#include "sites/replicaof/replicaof.h"
 #include "tests/fails_with.h"
 #include "tests/server/replica_source.h"
 

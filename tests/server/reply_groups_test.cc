@@ -1,4 +1,4 @@
-#include "server/routing/reply_groups.h"
+#include "routing/reply_groups.h"
 
 #include <catch2/catch.hpp>
 #include <string>

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
-#include "server/admin/start_users.h"
+#include "admin/rows/rows.h"
+#include "config/start_users.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::rights_test {

@@ -4,9 +4,9 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "server/admin/failover/failover.h"
-#include "server/interop/replicaof/stream_framer.h"
 #include "server/storage/local_journal.h"
+#include "sites/replicaof/stream_framer.h"
+#include "switchover/failover.h"
 #include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 #include "tests/server/replica_source.h"

@@ -1,4 +1,4 @@
-#include "server/routing/blocking/wait_registrations.h"
+#include "routing/blocking/wait_registrations.h"
 
 #include <catch2/catch.hpp>
 

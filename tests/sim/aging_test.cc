@@ -7,8 +7,8 @@
 
 #include "base/fault_point.h"
 #include "cluster/data/primary/queue_limit.h"
-#include "server/admin/monitoring/table_report.h"
-#include "server/routing/shared_data.h"
+#include "monitoring/table_report.h"
+#include "routing/shared_data.h"
 #include "tests/sim/runs.h"
 #include "tests/sim/wait_bench.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "sim/clients/asker.h"
 #include "sim/world.h"
 

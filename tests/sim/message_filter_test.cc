@@ -1,5 +1,5 @@
 // Messages skip the nodes without subscribers, but never a confirmed subscription.
-#include "server/routing/messages/message_filter.h"
+#include "routing/messages/message_filter.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 
 #include "persistence/commit_marks.h"
 #include "persistence/paths.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/fails_with.h"
 #include "tests/sim/runs.h"
 #include "tests/sim/wait_bench.h"

@@ -8,17 +8,22 @@ import functools
 import os
 import re
 
-# The modules of src/server. Each may use those before it, so only the assembly sees node.h.
+# The modules of src/server, which run a command on one node.
+ONE_NODE = ["settings", "stats", "runtime", "storage", "connection", "exec"]
+# The modules of the server. Each may use only those before it, so only the assembly sees node.h.
 SERVER = [
-    "settings", "stats", "runtime", "storage", "connection", "exec", "routing", "interop", "admin",
-    "node",
+    *ONE_NODE, "routing", "sites", "view", "config", "sentinel", "switchover", "monitoring",
+    "admin", "node",
 ]
 
 
-def server_module(name, others):
+def server_module(name, others, unused=""):
     """The row of a module of the server that uses these modules outside it."""
-    return f"src/server/{name}", [*others.split(), *SERVER[:SERVER.index(name)]]
+    earlier = [module for module in SERVER[:SERVER.index(name)] if module not in unused.split()]
+    return f"src/server/{name}" if name in ONE_NODE else f"src/{name}", [*others.split(), *earlier]
 
+
+BELOW_ADMIN = "base resp store persistence command script access search topology contract member"
 
 # module: (folder, modules it may use). A module that is not built yet may stand here already.
 MODULES = {
@@ -65,13 +70,16 @@ MODULES = {
     "routing": server_module(
         "routing", "base resp store persistence command access search topology contract member"
     ),
-    "interop": server_module(
-        "interop",
+    "sites": server_module(
+        "sites",
         "base resp store persistence rdb command script types search topology contract member",
     ),
-    "admin": server_module(
-        "admin", "base resp store persistence command script access search topology contract member"
-    ),
+    "view": server_module("view", BELOW_ADMIN, unused="sites"),
+    "config": server_module("config", BELOW_ADMIN, unused="sites"),
+    "sentinel": server_module("sentinel", BELOW_ADMIN),
+    "switchover": server_module("switchover", BELOW_ADMIN),
+    "monitoring": server_module("monitoring", BELOW_ADMIN),
+    "admin": server_module("admin", BELOW_ADMIN),
     "node": server_module("node", "base member"),
     "http": ("src/http", ["base", "resp", "types"]),
     "sim_env": ("src/sim/env", ["base"]),

@@ -1,5 +1,5 @@
 # Prometheus alert rules for Quoris. docs/conditions.md explains the conditions.
-# Made by `quoris docs alerts`; change src/server/admin/verdict/condition_pages.cc instead.
+# Made by `quoris docs alerts`; change src/monitoring/verdict/condition_pages.cc instead.
 # QuorisDown expects the scrape job to be named "quoris".
 groups:
   - name: quoris-node

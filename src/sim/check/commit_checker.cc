@@ -7,7 +7,7 @@
 
 #include "base/field_codec.h"
 #include "cluster/data/coordinator/lanes.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 #include "store/catalog_key.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/fault_point.h"
 #include "base/hash.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/check/contents.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"

@@ -10,8 +10,8 @@
 #include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/message_order.h"
-#include "server/admin/monitoring/table_report.h"
-#include "server/routing/shared_data.h"
+#include "monitoring/table_report.h"
+#include "routing/shared_data.h"
 #include "sim/world.h"
 
 namespace quoris::sim {

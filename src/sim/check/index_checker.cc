@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "node/node.h"
 #include "search/engine.h"
 #include "search/index/index_check.h"
-#include "server/node/node.h"
 #include "server/storage/indexing.h"
 #include "sim/cluster_looks.h"
 

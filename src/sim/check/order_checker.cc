@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/check/register_checker.h"
 #include "sim/clients/workload.h"
 #include "sim/cluster_looks.h"

@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "cluster/data/coordinator/lanes.h"
 #include "cluster/data/transactions/records.h"
-#include "server/routing/remote_request.h"
+#include "routing/remote_request.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"

@@ -8,10 +8,10 @@
 
 #include "base/fault_point.h"
 #include "command/errors.h"
-#include "server/interop/replicaof/replicaof.h"
 #include "server/runtime/runtime.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
+#include "sites/replicaof/replicaof.h"
 
 namespace quoris::sim {
 

@@ -8,7 +8,7 @@
 
 #include "base/units.h"
 #include "cluster/control/control.h"
-#include "server/node/node.h"
+#include "node/node.h"
 #include "sim/world.h"
 
 namespace quoris::sim {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/units.h"
-#include "server/admin/monitoring/recorder.h"
+#include "monitoring/recorder.h"
 #include "sim/live/show.h"
 #include "sim/sim_options.h"
 #include "sim/world.h"

@@ -15,7 +15,7 @@
 #include "base/fault_point.h"
 #include "base/units.h"
 #include "cluster/data/replicator.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "server/storage/indexing.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"

@@ -10,7 +10,7 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"
 

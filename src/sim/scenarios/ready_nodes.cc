@@ -6,7 +6,7 @@
 #include <map>
 
 #include "cluster/topology/formation.h"
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
 

@@ -13,7 +13,7 @@
 // At a primary, each command of the source is one change together with the partition's marker, and
 // none takes effect once that node knows that the link has ended, except a transaction that held
 // its locks before.
-#include "server/interop/replicaof/replicaof.h"
+#include "sites/replicaof/replicaof.h"
 
 #include <fmt/format.h>
 

@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/scenarios/client_scenario.h"
 #include "sim/search/swarm.h"
 

@@ -9,8 +9,8 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/transport/pipe.h"
+#include "routing/blocking/fault_points.h"
 #include "search/engine.h"
-#include "server/routing/blocking/fault_points.h"
 #include "sim/world.h"
 
 namespace quoris::sim {

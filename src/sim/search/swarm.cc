@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/units.h"
-#include "server/routing/blocking/fault_points.h"
+#include "routing/blocking/fault_points.h"
 #include "sim/clients/workload.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/search/drawn_timing.h"

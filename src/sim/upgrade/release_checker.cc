@@ -9,7 +9,7 @@
 #include "base/fault_point.h"
 #include "cluster/member/messages.h"
 #include "cluster/topology/map_change.h"
-#include "server/routing/remote_request.h"
+#include "routing/remote_request.h"
 
 namespace quoris::sim {
 

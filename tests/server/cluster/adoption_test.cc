@@ -1,5 +1,5 @@
 // The rules by which a cluster adopts its members' declarations, on a map without processes.
-#include "server/admin/declared/adoption.h"
+#include "config/declared/adoption.h"
 
 #include <algorithm>
 #include <array>
@@ -7,21 +7,21 @@
 #include <map>
 
 #include "access/password.h"
+#include "admin/rows/rows.h"
 #include "base/field_codec.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_changes.h"
 #include "cluster/topology/split_policy.h"
-#include "server/admin/declared/configured_users.h"
-#include "server/admin/declared/declaration.h"
-#include "server/admin/declared/differences.h"
-#include "server/admin/declared/overrides.h"
-#include "server/admin/declared/password_rotation.h"
-#include "server/admin/map/map_config.h"
-#include "server/admin/map/map_settings.h"
-#include "server/admin/map/map_users.h"
-#include "server/admin/rows/rows.h"
-#include "server/admin/start_users.h"
+#include "config/declared/configured_users.h"
+#include "config/declared/declaration.h"
+#include "config/declared/differences.h"
+#include "config/declared/overrides.h"
+#include "config/declared/password_rotation.h"
+#include "config/map_config.h"
+#include "config/map_settings.h"
+#include "config/map_users.h"
+#include "config/start_users.h"
 #include "server/runtime/source_setting.h"
 #include "tests/cluster/topology/test_cluster.h"
 #include "tests/fails_with.h"

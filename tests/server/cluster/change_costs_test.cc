@@ -1,10 +1,10 @@
-#include "server/admin/cluster/change_costs.h"
+#include "view/change_costs.h"
 
 #include <catch2/catch.hpp>
 
 #include "cluster/topology/departures.h"
-#include "server/admin/cluster/failures.h"
 #include "tests/cluster/topology/test_cluster.h"
+#include "view/failures.h"
 
 namespace quoris::server {
 namespace {

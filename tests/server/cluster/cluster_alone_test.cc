@@ -1,8 +1,8 @@
 // CLUSTER and what belongs to it on a node that runs alone.
 #include <catch2/catch.hpp>
 
-#include "server/admin/cluster/cluster_commands.h"
-#include "server/admin/rows/rows.h"
+#include "admin/cluster/cluster_commands.h"
+#include "admin/rows/rows.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::cluster_alone_test {

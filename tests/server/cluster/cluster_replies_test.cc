@@ -1,4 +1,4 @@
-#include "server/admin/cluster/cluster_replies.h"
+#include "view/cluster_replies.h"
 
 #include <fmt/format.h>
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "resp/reply_writer.h"
-#include "server/admin/cluster/cluster_view.h"
 #include "tests/cluster/topology/test_cluster.h"
+#include "view/cluster_view.h"
 
 namespace quoris::server::testing {
 

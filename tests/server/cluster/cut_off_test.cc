@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

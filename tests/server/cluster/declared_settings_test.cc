@@ -1,14 +1,14 @@
 // Declarations in a running cluster: what commands record, and what the members report.
-#include "server/admin/declared/declared_settings.h"
+#include "config/declared/declared_settings.h"
 
 #include <catch2/catch.hpp>
 
 #include "access/password.h"
+#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "cluster/topology/operator_settings.h"
-#include "server/admin/declared/overrides.h"
-#include "server/admin/map/map_watch.h"
-#include "server/admin/modules.h"
+#include "config/declared/overrides.h"
+#include "config/map_watch.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::declared_settings_test {

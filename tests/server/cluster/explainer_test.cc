@@ -1,5 +1,5 @@
 // EXPLAIN on three nodes, and on one that runs alone.
-#include "server/admin/cluster/explainer.h"
+#include "admin/cluster/explainer.h"
 
 #include <catch2/catch.hpp>
 

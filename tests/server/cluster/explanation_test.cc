@@ -1,4 +1,4 @@
-#include "server/admin/cluster/explanation.h"
+#include "admin/cluster/explanation.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "server/admin/cluster/failures.h"
+#include "view/failures.h"
 
 #include <catch2/catch.hpp>
 

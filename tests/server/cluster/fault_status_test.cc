@@ -1,4 +1,4 @@
-#include "server/admin/cluster/fault_status.h"
+#include "admin/cluster/fault_status.h"
 
 #include <catch2/catch.hpp>
 

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 

@@ -1,8 +1,8 @@
 // EVALSHA whose primary is another node, which may not have the script.
 #include <catch2/catch.hpp>
 
+#include "routing/inline_scripts.h"
 #include "script/sha1.h"
-#include "server/routing/inline_scripts.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::forwarded_scripts_test {

@@ -1,7 +1,7 @@
 // Replies promise no more than what happened: split writes, mixed levels, and a WATCH that fails.
 #include <catch2/catch.hpp>
 
-#include "server/routing/merging.h"
+#include "routing/merging.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

@@ -1,16 +1,16 @@
 // Keys that nodes had of their own become the cluster's: of a node that ran alone and founds one,
 // and of members that have kept theirs apart.
-#include "server/routing/key_merge.h"
+#include "routing/key_merge.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "server/admin/map/map_functions.h"
-#include "server/admin/monitoring/keyspace_figures.h"
-#include "server/routing/shared_data.h"
+#include "config/map_functions.h"
+#include "routing/shared_data.h"
 #include "tests/server/cluster/members.h"
+#include "view/keyspace_figures.h"
 
 namespace quoris::server::key_merge_test {
 namespace {

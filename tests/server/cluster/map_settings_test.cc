@@ -1,5 +1,5 @@
 // Settings that the cluster's map has, and the commands about moves, on three nodes.
-#include "server/admin/map/map_settings.h"
+#include "config/map_settings.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,5 +1,5 @@
 // Users of a cluster: the same on every node, and their rules hold wherever a request runs.
-#include "server/admin/map/map_users.h"
+#include "config/map_users.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

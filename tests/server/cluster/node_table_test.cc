@@ -1,4 +1,4 @@
-#include "server/admin/cluster/node_table.h"
+#include "view/node_table.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // Commands of one connection keep their order and their level when its node is cut off.
 #include <catch2/catch.hpp>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

@@ -1,14 +1,14 @@
 // The pure plans, driven by hand.
 #include <catch2/catch.hpp>
 
+#include "admin/rows/rows.h"
 #include "cluster/member/contract/timing.h"
 #include "command/errors.h"
-#include "server/admin/rows/rows.h"
-#include "server/routing/node_queries.h"
-#include "server/routing/remote_request.h"
-#include "server/routing/scatter_plans.h"
-#include "server/routing/search/drop_plan.h"
-#include "server/routing/wait_plans.h"
+#include "routing/node_queries.h"
+#include "routing/remote_request.h"
+#include "routing/scatter_plans.h"
+#include "routing/search/drop_plan.h"
+#include "routing/wait_plans.h"
 #include "tests/fails_with.h"
 
 namespace quoris::server::plans_test {

@@ -1,5 +1,5 @@
 // /health/ready in a cluster: not before the replicas are in sync, and without flapping.
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,7 @@
 // A value that changes in the memory of one of three nodes, without a write.
 #include <catch2/catch.hpp>
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {

@@ -1,11 +1,11 @@
 // The route of each kind of command, connection and placement.
-#include "server/routing/route.h"
+#include "routing/route.h"
 
 #include <catch2/catch.hpp>
 #include <string_view>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 
 namespace quoris::server::route_test {
 namespace {

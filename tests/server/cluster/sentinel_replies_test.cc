@@ -1,4 +1,4 @@
-#include "server/admin/sentinel/sentinel_replies.h"
+#include "sentinel/sentinel_replies.h"
 
 #include <fmt/format.h>
 

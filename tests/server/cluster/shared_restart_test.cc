@@ -8,10 +8,10 @@
 
 #include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/data/replicator.h"
-#include "server/admin/monitoring/keyspace_figures.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/members.h"
+#include "view/keyspace_figures.h"
 
 namespace quoris::server::shared_restart_test {
 namespace {

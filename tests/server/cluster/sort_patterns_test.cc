@@ -1,9 +1,9 @@
-#include "server/routing/sort_patterns.h"
+#include "routing/sort_patterns.h"
 
 #include <catch2/catch.hpp>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 
 namespace quoris::server::sort_patterns_test {
 namespace {

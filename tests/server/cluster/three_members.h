@@ -1,7 +1,7 @@
 // Three nodes that keep their data together, all copies in line.
 #pragma once
 
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "tests/server/cluster/members.h"
 
 namespace quoris::server {

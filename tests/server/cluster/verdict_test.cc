@@ -1,10 +1,10 @@
 // The verdict of a cluster, and /health/ok-to-stop.
-#include "server/admin/verdict/verdict.h"
+#include "monitoring/verdict/verdict.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 

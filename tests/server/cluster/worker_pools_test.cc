@@ -1,5 +1,5 @@
 // Many clients that repeat the same BRPOP on queues in several partitions.
-#include "server/routing/blocking/worker_pools.h"
+#include "routing/blocking/worker_pools.h"
 
 #include <catch2/catch.hpp>
 

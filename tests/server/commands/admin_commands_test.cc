@@ -1,9 +1,9 @@
-#include "server/admin/commands/admin_commands.h"
+#include "admin/commands/admin_commands.h"
 
 #include <catch2/catch.hpp>
 
-#include "server/admin/monitoring/memory_figures.h"
 #include "tests/server/node_fixture.h"
+#include "view/memory_figures.h"
 
 namespace quoris::server::admin_commands_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/admin/commands/client_commands.h"
+#include "admin/commands/client_commands.h"
 
 #include <catch2/catch.hpp>
 

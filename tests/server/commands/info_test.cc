@@ -1,8 +1,8 @@
 #include <catch2/catch.hpp>
 
-#include "server/admin/monitoring/info_sections.h"
-#include "server/admin/monitoring/memory_figures.h"
+#include "monitoring/info_sections.h"
 #include "tests/server/node_fixture.h"
+#include "view/memory_figures.h"
 
 namespace quoris::server::info_test {
 namespace {

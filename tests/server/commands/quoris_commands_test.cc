@@ -1,4 +1,4 @@
-#include "server/admin/commands/quoris_commands.h"
+#include "admin/commands/quoris_commands.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 
 #include <array>
 #include <catch2/catch.hpp>

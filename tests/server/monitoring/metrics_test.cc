@@ -1,12 +1,12 @@
-#include "server/admin/monitoring/metrics.h"
+#include "monitoring/metrics.h"
 
 #include <catch2/catch.hpp>
 #include <set>
 
-#include "server/admin/monitoring/following_report.h"
-#include "server/admin/monitoring/metric_writer.h"
-#include "server/admin/monitoring/table_report.h"
-#include "server/admin/monitoring/transaction_info.h"
+#include "monitoring/following_report.h"
+#include "monitoring/metric_writer.h"
+#include "monitoring/table_report.h"
+#include "monitoring/transaction_info.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/node_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "server/admin/monitoring/recorder.h"
+#include "monitoring/recorder.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-#include "server/admin/split/split_advice.h"
+#include "monitoring/split/split_advice.h"
 
 #include <catch2/catch.hpp>
 #include <functional>

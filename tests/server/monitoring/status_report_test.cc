@@ -1,4 +1,4 @@
-#include "server/admin/monitoring/status_report.h"
+#include "monitoring/status_report.h"
 
 #include <fmt/format.h>
 

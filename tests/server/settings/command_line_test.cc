@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 
 namespace quoris::server::command_line_test {
 namespace {

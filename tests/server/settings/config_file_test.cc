@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 
 namespace quoris::server::config_file_test {
 namespace {

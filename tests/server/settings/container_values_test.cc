@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <map>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 #include "server/settings/command_line.h"
 
 namespace quoris::server::container_values_test {

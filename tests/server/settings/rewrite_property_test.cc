@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "access/user_lines.h"
-#include "server/admin/rows/rows.h"
-#include "server/admin/start_users.h"
+#include "admin/rows/rows.h"
+#include "config/start_users.h"
 #include "server/settings/config_file.h"
 #include "tests/store/test_rng.h"
 

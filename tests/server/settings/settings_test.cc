@@ -3,7 +3,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/admin/rows/rows.h"
+#include "admin/rows/rows.h"
 #include "server/settings/redis_names.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"

@@ -1,8 +1,8 @@
-#include "server/routing/tracing/trace.h"
+#include "routing/tracing/trace.h"
 
 #include <catch2/catch.hpp>
 
-#include "server/routing/tracing/tracer.h"
+#include "routing/tracing/tracer.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::trace_test {

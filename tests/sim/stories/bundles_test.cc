@@ -7,8 +7,8 @@
 #include <variant>
 #include <vector>
 
+#include "routing/bundles/bundle_runner.h"
 #include "server/connection/reply_queue.h"
-#include "server/routing/bundles/bundle_runner.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::bundles_test {

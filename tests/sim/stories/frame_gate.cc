@@ -8,7 +8,7 @@
 #include "cluster/data/transport/pipe.h"
 #include "cluster/member/messages.h"
 #include "cluster/member/replication.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 
 namespace quoris::sim::stories {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "server/node/node.h"
+#include "node/node.h"
 #include "sim/env/sim_env.h"
 #include "tests/sim/stories/scripted_cluster.h"
 

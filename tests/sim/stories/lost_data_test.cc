@@ -4,9 +4,9 @@
 #include "cluster/control/offline/recover.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/losses.h"
+#include "monitoring/verdict/verdict.h"
 #include "persistence/paths.h"
-#include "server/admin/verdict/verdict.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "tests/sim/stories/scripted_cluster.h"
 

@@ -2,8 +2,8 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "server/admin/verdict/refill_watch.h"
-#include "server/admin/verdict/verdict.h"
+#include "monitoring/verdict/refill_watch.h"
+#include "monitoring/verdict/verdict.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::refill_test {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cluster/member/replication.h"
-#include "server/admin/monitoring/table_report.h"
+#include "monitoring/table_report.h"
 #include "server/storage/local_journal.h"
 #include "sim/clients/sim_follower.h"
 #include "sim/cluster_looks.h"

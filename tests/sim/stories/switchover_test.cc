@@ -2,10 +2,10 @@
 #include <catch2/catch.hpp>
 #include <string>
 
-#include "server/interop/followers/followers.h"
-#include "server/interop/replicaof/replicaof.h"
 #include "server/storage/local_journal.h"
 #include "sim/cluster_looks.h"
+#include "sites/followers/followers.h"
+#include "sites/replicaof/replicaof.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::switchover_test {

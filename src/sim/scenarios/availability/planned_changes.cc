@@ -12,7 +12,7 @@
 
 #include "base/units.h"
 #include "cluster/topology/operator_settings.h"
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"
 #include "sim/scenarios/order/listener.h"

@@ -12,7 +12,7 @@
 
 #include "base/units.h"
 #include "cluster/topology/client_master.h"
-#include "server/admin/monitoring/readiness.h"
+#include "monitoring/readiness.h"
 #include "sim/clients/resending_client.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"

@@ -9,7 +9,7 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
-#include "server/routing/shared_data.h"
+#include "routing/shared_data.h"
 #include "sim/scenarios/client_scenario.h"
 
 namespace quoris::sim {

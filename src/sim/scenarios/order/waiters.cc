@@ -18,8 +18,8 @@
 
 #include "base/fault_point.h"
 #include "cluster/member/member.h"
+#include "routing/shared_data.h"
 #include "server/connection/session.h"
-#include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/order/session_watch.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"

@@ -6,9 +6,9 @@
 #include <iterator>
 
 #include "base/assert.h"
-#include "server/admin/declared/declaration.h"
-#include "server/admin/map/map_settings.h"
-#include "server/admin/monitoring/readiness.h"
+#include "config/declared/declaration.h"
+#include "config/map_settings.h"
+#include "monitoring/readiness.h"
 
 namespace quoris::sim {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/admin/verdict/verdict.h"
+#include "monitoring/verdict/verdict.h"
 
 namespace quoris::sim {
 

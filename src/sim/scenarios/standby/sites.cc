@@ -4,9 +4,9 @@
 
 #include "cluster/raft/raft_files.h"
 #include "persistence/paths.h"
-#include "server/admin/failover/diverged_tail.h"
-#include "server/interop/replicaof/replicaof.h"
 #include "sim/cluster_looks.h"
+#include "sites/replicaof/replicaof.h"
+#include "switchover/diverged_tail.h"
 
 namespace quoris::sim {
 

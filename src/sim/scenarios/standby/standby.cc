@@ -11,10 +11,10 @@
 
 #include "base/fault_point.h"
 #include "base/units.h"
-#include "server/interop/journal/journal_client.h"
 #include "sim/scenarios/fault_free_scenario.h"
 #include "sim/scenarios/standby/site_checkers.h"
 #include "sim/scenarios/standby/site_writers.h"
+#include "sites/journal/journal_client.h"
 
 namespace quoris::sim {
 

@@ -1,0 +1,117 @@
+#include "admin/commands/follower_commands.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "admin/modules.h"
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/exec/node_context.h"
+#include "sites/followers/followers.h"
+#include "sites/jobs/snapshot_sender.h"
+#include "sites/replicaof/source_link.h"
+#include "switchover/promotion_request.h"
+
+namespace quoris::server {
+
+namespace {
+
+constexpr size_t kFollowerNameBytesMax = 128;
+
+// The host is shown in INFO, whose separators it must not contain.
+bool is_announceable_host(std::string_view host) {
+  constexpr size_t kHostBytesMax = 255;
+  return host.size() <= kHostBytesMax && is_valid_client_name(host) &&
+         host.find_first_of(",=") == std::string_view::npos;
+}
+
+// Returns an error, or an empty string.
+std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
+                                std::string_view name, std::string_view value) {
+  using command::is;
+  if (is(name, "capa")) {
+    if (is(value, "eof")) session.takes_unknown_lengths = true;
+    if (is(value, "psync2")) handshake.knows_psync2 = true;
+  } else if (is(name, "listening-port")) {
+    const auto port = command::integer_argument(value);
+    if (!port) return std::string(port.error());
+    handshake.port = static_cast<uint16_t>(std::clamp<int64_t>(*port, 0, UINT16_MAX));
+    session.wants_to_follow = true;
+  } else if (is(name, "ip-address")) {
+    if (!is_announceable_host(value)) return "ERR REPLCONF ip-address is not a valid host";
+    handshake.host = value;
+  } else if (is(name, "version")) {
+    handshake.is_valkey_9 = parse_uint64(value.substr(0, value.find('.'))).value_or(0) >= 9;
+  } else if (is(name, "rdb-filter-only") && is(value, "functions")) {
+    handshake.wants_only_functions = true;
+  } else if (!is(name, "rdb-only") && !is(name, "rdb-no-compress") &&
+             !is(name, "rdb-no-checksum")) {
+    return command::errors::unknown_replconf(name);
+  }
+  return {};
+}
+
+}  // namespace
+
+void handle_replconf(NodeContext& context) {
+  if (context.count() % 2 == 0) return context.reply().error(command::errors::kSyntax);
+  Session& session = context.session();
+  Followers& followers = *context.node().followers;
+  for (size_t i = 1; i + 1 < context.count(); i += 2) {
+    const std::string_view name = context.argument(i);
+    const std::string_view value = context.argument(i + 1);
+    // These two have no reply.
+    if (command::is(name, "ack"))
+      return followers.acknowledge(session, parse_uint64(value).value_or(0));
+    if (command::is(name, "getack")) return;
+    if (command::is(name, "backup-refused")) {
+      followers.note_refusing_backup();
+      continue;
+    }
+    if (command::is(name, "cluster-id")) {
+      const member::Member* const cluster = context.node().runtime.cluster();
+      if (cluster != nullptr && cluster->map().id == value)
+        return context.reply().error(kFollowsItself);
+      continue;
+    }
+    FollowerHandshake& handshake = followers.handshake(session);
+    if (command::is(name, "quoris")) {
+      handshake.knows_missing_line = parse_uint64(value).value_or(0) >= 2;
+      if (i + 3 < context.count() && command::is(context.argument(i + 2), "name"))
+        handshake.name = context.argument(i + 3).substr(0, kFollowerNameBytesMax);
+      handshake.identity = source_identity(context.node().runtime.cluster(), session);
+      return context.reply().simple(handshake.identity);
+    }
+    const std::string error = set_replconf_option(session, handshake, name, value);
+    if (!error.empty()) return context.reply().error(error);
+  }
+  context.reply().ok();
+}
+
+void handle_psync(NodeContext& context) {
+  const auto next_byte = command::integer_argument(context.argument(2));
+  if (!next_byte) return context.reply().error(next_byte.error());
+  if (context.count() == 4 && command::is(context.argument(3), "FAILOVER")) {
+    return accept_failover(context, std::string(context.argument(1)), *next_byte);
+  }
+  if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
+  context.node().followers->add(context.session(), context.argument(1), *next_byte);
+}
+
+void handle_sync(NodeContext& context) {
+  Session& session = context.session();
+  if (session.wants_to_follow) return context.reply().error(command::errors::kNoReplicas);
+  if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
+  Modules& node = context.node();
+  if (node.followers->handshake(session).wants_only_functions) {
+    context.reply().raw(functions_snapshot(node.exec.functions().libraries_if_any()));
+    return session.close_after_reply();
+  }
+  node.jobs.add(std::make_unique<SnapshotSender>(
+      node.runtime, node.connections, node.exec.exports(), node.exec.functions(), session));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,161 @@
+#include "admin/commands/replicaof_commands.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "admin/cluster/cluster_replicaof.h"
+#include "admin/modules.h"
+#include "base/conditions/table.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "monitoring/verdict/node_conditions.h"
+#include "server/exec/exec.h"
+#include "server/exec/node_context.h"
+#include "sites/jobs/job.h"
+#include "sites/jobs/migration.h"
+#include "sites/replicaof/replicaof.h"
+#include "sites/replicaof/source_link.h"
+#include "switchover/failover.h"
+#include "switchover/foreign_sentinels.h"
+
+namespace quoris::server {
+
+namespace {
+
+namespace errors = command::errors;
+
+// Returns why REPLICAOF NO ONE needs FORCE, or an empty string.
+std::string promotion_error(Modules& node) {
+  if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
+  if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
+  // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis. Tools for Redis
+  // also start standalone nodes as replicas of nobody, and then promote one.
+  const member::Member* const cluster = node.runtime.cluster();
+  const bool is_declared =
+      node.runtime.settings().is_given("replicaof") || node.failover->keeps_role();
+  if (cluster == nullptr || !is_declared) return {};
+  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
+  // In a new cluster, the link has no status until a node claims it.
+  const bool is_unclaimed = source && source->holder == topology::kNoNode;
+  if (!is_unclaimed && !node_conditions(node).has(Condition::standby_never_synced)) return {};
+  if (is_loading_from_source(cluster->map())) return std::string(kPromotionWhileLoading);
+  return "ERR this standby is empty, and has not synced with its source. Wait for "
+         "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
+}
+
+}  // namespace
+
+void handle_replicaof(NodeContext& context) {
+  if (context.argument(1).find_first_of("/@") != std::string_view::npos)
+    context.redact(1);  // a URL
+  if (answer_foreign_sentinel(context)) return;
+  Modules& node = context.node();
+  const SettingRow& row = *find_setting("replicaof");
+  const bool ends =
+      command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
+  const bool is_forced = ends && context.count() == 4 && command::is(context.argument(3), "FORCE");
+  if (context.count() > 3 && !is_forced) {
+    return context.reply().error(errors::wrong_arity(context.command().full_name));
+  }
+  if (node.failover->is_waiting()) return context.reply().error(kReplicaofDuringFailover);
+  if (ends && !is_forced) {
+    if (const std::string error = promotion_error(node); !error.empty())
+      return context.reply().error(error);
+  }
+  const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
+  SettingValues wanted;
+  const std::vector<std::string> words{std::string(context.argument(1)),
+                                       std::string(context.argument(2))};
+  const auto parsed = parse_setting(row, wanted, words, false);
+  if (!parsed) return context.reply().error("ERR " + parsed.error());
+  if (!ends && is_own_cluster_address(node.runtime, wanted.replicaof)) {
+    return context.reply().error(kFollowsItself);
+  }
+  Replicaof& replica = node.replicaof;
+  const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
+  if (is_followed && node.runtime.cluster() == nullptr && !replica.repeat()) {
+    return context.reply().raw(kAlreadyConnectedReply);
+  }
+  node.runtime.log().write(LogLevel::warning, "REPLICAOF {}{} requested by client {}",
+                           ends ? "NO ONE" : source, is_forced ? " FORCE" : "",
+                           context.session().stream().peer_address());
+  if (node.runtime.cluster() != nullptr) {
+    return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof),
+                              is_forced);
+  }
+  const Status stored = node.failover->note_replicaof(
+      ends ? std::nullopt : std::optional(SourceSetting{.address = wanted.replicaof}));
+  if (!stored)
+    return context.reply().error("ERR the role can't be stored: " + stored.error().message);
+  static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
+  replica.look();
+  node.failover->notice_demotion();
+  context.reply().ok();
+}
+
+namespace {
+
+// MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH ...|AUTH2 ...] [KEYS key ...].
+// Nothing: an error was written.
+std::optional<Migration::Options> parse_migrate(NodeContext& context) {
+  constexpr size_t kOptionsAt = 6;
+  const auto refuse = [&context](std::string_view error) {
+    context.reply().error(error);
+    return std::nullopt;
+  };
+  Migration::Options options;
+  const std::string_view key = context.argument(3);
+  if (!key.empty()) options.keys.emplace_back(key);
+  for (size_t i = kOptionsAt; i < context.count(); ++i) {
+    const std::string_view word = context.argument(i);
+    const size_t left = context.count() - 1 - i;
+    if (command::is(word, "COPY")) {
+      options.copies = true;
+    } else if (command::is(word, "REPLACE")) {
+      options.replaces = true;
+    } else if (command::is(word, "AUTH") || command::is(word, "AUTH2")) {
+      const size_t words = command::is(word, "AUTH") ? 1 : 2;
+      if (left < words) return refuse(errors::kSyntax);
+      options.login = {"AUTH"};
+      for (size_t n = 0; n < words; ++n) {
+        options.login.emplace_back(context.argument(++i));
+        context.redact(i);
+      }
+    } else if (command::is(word, "KEYS")) {
+      if (!key.empty()) return refuse(errors::kMigrateKeys);
+      while (++i < context.count()) options.keys.emplace_back(context.argument(i));
+    } else {
+      return refuse(errors::kSyntax);
+    }
+  }
+  const auto timeout_ms = command::integer_argument(context.argument(5));
+  if (!timeout_ms) return refuse(timeout_ms.error());
+  const auto db = command::integer_argument(context.argument(4));
+  if (!db) return refuse(db.error());
+  constexpr uint64_t kTimeoutMs = 1000;
+  options.timeout_ms = *timeout_ms <= 0 ? kTimeoutMs : static_cast<uint64_t>(*timeout_ms);
+  options.db = *db;
+  const auto port = parse_uint64(context.argument(2));
+  options.to = {.host = std::string(context.argument(1)),
+                .port = static_cast<uint16_t>(port.value_or(0))};
+  return options;
+}
+
+}  // namespace
+
+void handle_migrate(NodeContext& context) {
+  std::optional<Migration::Options> options = parse_migrate(context);
+  if (!options) return;
+  if (!context.may_block()) return context.reply().error(errors::kMigrateAlone);
+  if (options->keys.empty()) return context.reply().simple("NOKEY");
+  Modules& node = context.node();
+  node.jobs.add(std::make_unique<Migration>(node.runtime, node.connections, context.session(),
+                                            *std::move(options)));
+}
+
+}  // namespace quoris::server

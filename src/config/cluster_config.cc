@@ -1,0 +1,272 @@
+#include "config/cluster_config.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "admin/cluster/cluster_commands.h"
+#include "admin/commands/config_commands.h"
+#include "admin/modules.h"
+#include "base/field_codec.h"
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "command/help.h"
+#include "config/declared/overrides.h"
+#include "config/map_config.h"
+#include "config/map_settings.h"
+#include "server/exec/node_context.h"
+#include "server/settings/client_port.h"
+#include "view/barrier.h"
+#include "view/map_changes.h"
+#include "view/members.h"
+
+namespace quoris::server {
+namespace {
+
+// The index of the first name or pattern, after CLUSTER CONFIG and the action.
+constexpr size_t kFirstConfigArgument = 3;
+
+constexpr auto kPerNodeSettings =
+    std::to_array<std::string_view>({"bind", "port", "http-port", "rack", "weight"});
+
+constexpr std::string_view kConfigTooLarge =
+    "ERR nothing was changed: the settings of CLUSTER CONFIG are limited to 4 KiB in total";
+static_assert(topology::kSettingValueMax == 4096);
+
+// Returns why the setting can't be set for all nodes, or an empty string if it can.
+std::string_view why_not_cluster_wide(const SettingRow& row) {
+  if (row.has(sensitive)) {
+    return "the cluster map stores no secrets: use ACL SETUSER, or CONFIG SET on each node";
+  }
+  if (row.group == SettingGroup::encryption ||
+      std::ranges::find(kPerNodeSettings, row.name) != kPerNodeSettings.end()) {
+    return "it is specific to a node: use CONFIG SET on that node";
+  }
+  if (row.name == "appendonly") {
+    return "a node needs it at startup, before it has the cluster map: use CONFIG SET on each node";
+  }
+  if (row.is_fixed() && !row.has(in_map)) return "can't set immutable config";
+  return {};
+}
+
+// Writes an error and returns false unless the client may also run CONFIG with this subcommand.
+// Otherwise CLUSTER CONFIG would undo an ACL rule or a rename-command that protects CONFIG.
+bool may_use_config(NodeContext& context, std::string_view subcommand) {
+  const command::CommandTable& commands = context.node().runtime.commands();
+  if (commands.find("CONFIG") != commands.find_original("CONFIG")) {
+    context.reply().error("ERR CLUSTER CONFIG is disabled, because CONFIG is renamed or disabled");
+    return false;
+  }
+  std::vector<std::string_view> words(context.arguments().begin() + 1, context.arguments().end());
+  words[1] = subcommand;
+  words.emplace_back();  // UNSET with one name would not fit the arity of CONFIG SET
+  const command::Command& config = *commands.find_original_request(words);
+  const std::string refusal =
+      context.node().exec.rights().refusal(context.session(), Rights::Way::direct, config, words);
+  if (!refusal.empty()) context.reply().error(refusal);
+  return refusal.empty();
+}
+
+void await_settings(Modules& node, std::vector<std::string> names, const ChangeDone& done) {
+  await_barrier(node, {.settings = std::move(names), .done = [done](const std::string& problem) {
+                         done(problem.empty() ? "" : "ERR the change is committed, but " + problem);
+                       }});
+}
+
+// Returns the step that removes the entries of `names` from the map and adds `added`.
+ChangeStep replace_entries_step(const std::vector<std::string>& names,
+                                std::vector<ConfigEntry> added,
+                                const std::shared_ptr<bool>& is_too_large) {
+  return [names, added = std::move(added),
+          is_too_large](const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    std::vector<ConfigEntry> entries = config_entries(map);
+    std::erase_if(entries, [&names](const ConfigEntry& entry) {
+      return std::ranges::find(names, entry.name) != names.end();
+    });
+    for (const ConfigEntry& entry : added) entries.emplace_back(entry).version = map.version;
+    std::string encoded = encode_fields(entries);
+    *is_too_large = encoded.size() > topology::kSettingValueMax;
+    if (*is_too_large) return std::nullopt;
+    const std::string* const seen = map.find_setting(kClusterConfigSetting);
+    return topology::ReplaceSetting{.name = std::string(kClusterConfigSetting),
+                                    .seen = seen != nullptr ? std::optional(*seen) : std::nullopt,
+                                    .value = std::move(encoded)};
+  };
+}
+
+// Proposes the step for a client that can't wait, again if a concurrent change has made it stale.
+void propose_unattended(Modules& node, const ChangeStep& step, int tries_left) {
+  const std::optional<topology::MapChange> change = step(node.runtime.cluster()->map());
+  if (!change) return;
+  node.runtime.cluster()->propose(
+      *change, [&node, step, tries_left](const member::ProposalResult& result) {
+        if (result.kind == member::ProposalResult::Kind::applied) return;
+        if (tries_left > 0) return propose_unattended(node, step, tries_left - 1);
+        node.runtime.log().write(LogLevel::warning,
+                                 "CONFIG SET has changed only this node, because the cluster-wide "
+                                 "update failed: {}. Repeat the command",
+                                 result.message);
+      });
+}
+
+// Replaces entries in one change, and replies.
+void replace_config_entries(NodeContext& context, const std::vector<std::string>& names,
+                            std::vector<ConfigEntry> added) {
+  const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
+  const ChangeStep step = replace_entries_step(names, std::move(added), is_too_large);
+  const ChangeStep record = [names](const topology::ClusterMap& map) {
+    return record_override(map, names);
+  };
+  if (!context.may_block()) {
+    constexpr int kRetries = 4;
+    propose_unattended(context.node(), record, kRetries);
+    propose_unattended(context.node(), step, kRetries);
+    return context.reply().ok();
+  }
+  change_map(context, {record, step}, {},
+             [&node = context.node(), names, is_too_large](const ChangeDone& done) {
+               if (!*is_too_large) return await_settings(node, names, done);
+               // The client can't be unblocked from within its own command.
+               static_cast<void>(node.runtime.env().timers.schedule(
+                   0, [done] { done(std::string(kConfigTooLarge)); }));
+             });
+}
+
+void set_cluster_config(NodeContext& context) {
+  Modules& node = context.node();
+  const auto words = context.arguments().subspan(kFirstConfigArgument);
+  if (words.size() % 2 != 0) return context.reply().error(command::errors::kSyntax);
+  std::vector<Settings::Change> changes;
+  for (size_t i = 0; i < words.size(); i += 2) {
+    const Settings::Change& change =
+        changes.emplace_back(Settings::Change{.name = words[i], .value = words[i + 1]});
+    const SettingRow* const row = find_setting(change.name);
+    if (row == nullptr) continue;
+    if (const std::string_view why = why_not_cluster_wide(*row); !why.empty()) {
+      return context.reply().error(config_set_failed(change.name, why).message);
+    }
+    if (!row->has(in_map)) continue;
+    return change_in_map(context, change, words.size() == 2,
+                         [&node](const ChangeDone& done) { await_settings(node, {}, done); });
+  }
+  Settings trial = node.runtime.settings();
+  const Status valid = trial.change(changes, [](const SettingRow& /*row*/) { return ok(); });
+  if (!valid) return context.reply().error(valid.error().message);
+  if (!trial.values().key_groups.empty() && serves_slots(trial.values()) &&
+      !serves_slots(node.runtime.values())) {
+    return context.reply().error(
+        config_set_failed("cluster-client-mode", kGroupsExcludeSlots).message);
+  }
+  std::vector<std::string> names;
+  std::vector<ConfigEntry> entries;
+  for (const Settings::Change& change : changes) {
+    // A setting of Redis that has no effect here is accepted, but not worth a place in the map.
+    const SettingRow* const row = find_setting(change.name);
+    if (row == nullptr) continue;
+    names.emplace_back(row->name);
+    entries.push_back({.name = names.back(), .value = format_setting(*row, trial.values())});
+  }
+  replace_config_entries(context, names, std::move(entries));
+}
+
+void unset_cluster_config(NodeContext& context) {
+  std::vector<std::string> names;
+  for (const std::string_view name : context.arguments().subspan(kFirstConfigArgument)) {
+    const SettingRow* const row = find_setting(name);
+    if (row == nullptr) {
+      return context.reply().error(config_set_failed(name, "there is no such setting").message);
+    }
+    if (row->has(in_map)) {
+      return context.reply().error(
+          config_set_failed(name, "it stays in the cluster map: set another value").message);
+    }
+    names.emplace_back(row->name);
+  }
+  replace_config_entries(context, names, {});
+}
+
+void get_cluster_config(NodeContext& context) {
+  const member::Member& cluster = *context.node().runtime.cluster();
+  std::vector<ConfigEntry> entries = config_entries(cluster.map());
+  for (const SettingRow& row : setting_rows()) {
+    if (!row.has(in_map) || !why_not_cluster_wide(row).empty()) continue;
+    if (auto value = value_in_map(cluster.map(), row, cluster.number())) {
+      entries.push_back({.name = std::string(row.name), .value = std::move(*value)});
+    }
+  }
+  const auto patterns = context.arguments().subspan(kFirstConfigArgument);
+  std::erase_if(entries, [patterns](const ConfigEntry& entry) {
+    return std::ranges::none_of(patterns, [&entry](std::string_view pattern) {
+      const SettingRow* const named = find_setting(pattern);
+      return glob_match(named != nullptr ? named->name : pattern, entry.name, true);
+    });
+  });
+  std::ranges::sort(entries, {}, &ConfigEntry::name);
+  context.reply().map(entries.size());
+  for (const ConfigEntry& entry : entries) {
+    context.reply().bulk(entry.name);
+    context.reply().bulk(entry.value);
+  }
+}
+
+void reply_config_help(NodeContext& context) {
+  static constexpr auto kLines = std::to_array<std::string_view>({
+      "GET <pattern> [<pattern> ...]",
+      "    Lists the matching settings that are set for all nodes.",
+      "SET <name> <value> [<name> <value> ...]",
+      "    Changes settings on all nodes, present and future.",
+      "UNSET <name> [<name> ...]",
+      "    Returns settings to each node's own value.",
+  });
+  command::reply_help(context.reply(), "CLUSTER CONFIG", kLines);
+}
+
+}  // namespace
+
+const Settings::Change* find_cluster_wide_change(Modules& node, ClientPort port,
+                                                 std::span<const Settings::Change> changes) {
+  if (node.shared_data == nullptr || node.runtime.client_mode(port) == ClusterClientMode::slots) {
+    return nullptr;
+  }
+  const auto found = std::ranges::find_if(changes, [](const Settings::Change& change) {
+    return equals_ignoring_case(change.name, "notify-keyspace-events");
+  });
+  return found == changes.end() ? nullptr : &*found;
+}
+
+void set_on_all_nodes(NodeContext& context, const Settings::Change& change) {
+  const Result<std::string> value = context.node().runtime.settings().parsed(change);
+  if (!value) return context.reply().error(value.error().message);
+  const std::string name(find_setting(change.name)->name);
+  replace_config_entries(context, {name}, {{.name = name, .value = *value}});
+}
+
+bool can_be_cluster_wide(const SettingRow& row) { return why_not_cluster_wide(row).empty(); }
+
+void handle_cluster_config(NodeContext& context) {
+  const std::string_view action = context.argument(2);
+  const bool is_get = command::is(action, "GET");
+  const bool is_unset = command::is(action, "UNSET");
+  if (!is_get && !is_unset) redact_secrets(context, kFirstConfigArgument);
+  if (as_member(context) == nullptr) return;
+  if (context.count() == kFirstConfigArgument) {
+    if (command::is(action, "HELP")) return reply_config_help(context);
+    return context.reply().error(command::errors::wrong_arity("cluster|config"));
+  }
+  if (!is_get && !is_unset && !command::is(action, "SET")) {
+    return context.reply().error(command::errors::bad_subcommand_call("CONFIG", "CLUSTER"));
+  }
+  if (!may_use_config(context, is_get ? "GET" : "SET")) return;
+  if (is_get) return get_cluster_config(context);
+  if (!may_query_members(context)) return;
+  if (is_unset) return unset_cluster_config(context);
+  set_cluster_config(context);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,385 @@
+#include "config/map_users.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "access/password.h"
+#include "access/user_lines.h"
+#include "admin/modules.h"
+#include "admin/rows/rows.h"
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/operator_settings.h"
+#include "command/errors.h"
+#include "config/declared/configured_users.h"
+#include "config/declared/declaration.h"
+#include "config/declared/overrides.h"
+#include "config/declared/password_rotation.h"
+#include "server/exec/node_context.h"
+#include "view/barrier.h"
+#include "view/map_changes.h"
+
+namespace quoris::server {
+
+namespace errors = command::errors;
+
+namespace {
+
+using access::User;
+using topology::ClusterMap;
+using topology::Setting;
+
+// The prefix of per-user settings. topology::kUsersSetting marks that the map holds the users.
+constexpr std::string_view kUserSetting = "acl-user-";
+
+constexpr std::string_view kUsersTakeTooMuch =
+    "ERR nothing was changed: a cluster is limited to 256 KiB of ACL rules in total";
+static_assert(MapUsers::kBytesMax == size_t{256} << 10);
+
+// Hashes the user name, because user names may contain characters that setting names may not.
+std::string setting_of_user(std::string_view user) {
+  constexpr size_t kDigits = 40;
+  return std::string(kUserSetting) + access::hash_password(user).substr(0, kDigits);
+}
+
+bool has_users(const ClusterMap& map) {
+  return map.find_setting(topology::kUsersSetting) != nullptr;
+}
+
+const std::string* default_line(const ClusterMap& map) {
+  return has_users(map) ? map.find_setting(setting_of_user(User::kDefaultName)) : nullptr;
+}
+
+// A setting of the map that bars nodes too old to parse some user's line.
+struct Marker {
+  std::string_view setting;
+  bool (User::*is_needed_by)() const;
+};
+
+constexpr auto kMarkers = std::to_array<Marker>({
+    {topology::kUserRatesSetting, &User::has_rate_or_levels},
+    {topology::kOrderRulesSetting, &User::has_order_rule},
+});
+
+// Returns the total size of all users' ACL lines.
+size_t bytes_of_users(const ClusterMap& map) {
+  size_t bytes = 0;
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(kUserSetting)) bytes += setting.value.size();
+  }
+  return bytes;
+}
+
+access::RuleContext stored_line_context() {
+  return {.commands = command_table(), .skips_unknown = true};
+}
+
+ChangeStep confirm_users_step(Modules& node, std::vector<std::string> names) {
+  return [&node, confirmed = std::move(names)](const ClusterMap& map) {
+    return confirm_users(map, node.runtime.values().users, confirmed);
+  };
+}
+
+bool resets_passwords(std::string_view rule) {
+  return equals_ignoring_case(rule, "resetpass") || equals_ignoring_case(rule, "reset");
+}
+
+// The rule `reset` leaves this flag behind, which has no effect here.
+std::string without_sanitize_flag(std::string line) {
+  constexpr std::string_view kFlag = " sanitize-payload";
+  if (const size_t at = line.find(kFlag); at != std::string::npos) line.erase(at, kFlag.size());
+  return line;
+}
+
+}  // namespace
+
+MapUsers::MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {
+  const std::string& password = node.runtime.values().requirepass;
+  if (!password.empty()) declared_password_ = access::hash_password(password);
+}
+
+void MapUsers::refresh() {
+  const ClusterMap& map = cluster_.map();
+  // Permissions must not change under a running command or script.
+  const bool is_busy = node_.exec.scripts().is_running() || node_.storage.outbox().is_open();
+  if (map.version == seen_ || is_busy) return;
+  load(map, std::exchange(seen_, map.version));
+}
+
+void MapUsers::load(const ClusterMap& map, LogIndex before) {
+  if (!has_users(map)) return;
+  std::string lines = "\n";
+  for (const Setting& setting : map.settings) {
+    if (setting.name.starts_with(kUserSetting)) lines += setting.value + '\n';
+  }
+  std::vector<std::string> pending = pending_passwords(map, declared_password_);
+  if (lines == lines_ && pending == pending_passwords_) return;
+  pending_passwords_ = std::move(pending);
+  lines_ = std::move(lines);
+  access::RuleContext context = node_.exec.rights().rule_context();
+  context.skips_unknown = true;
+  auto users = access::read_users(lines_, "the cluster map", context);
+  if (!users) {
+    // Keep the current users, so that an unreadable line cannot grant any permission.
+    return node_.runtime.log().write(LogLevel::warning,
+                                     "cluster: cannot load the updated ACL users, keeping the "
+                                     "current ones: {}. Check that all nodes run the same release",
+                                     users.error());
+  }
+  for (User& user : *users) {
+    if (user.name() != User::kDefaultName || user.needs_no_password()) continue;
+    for (const std::string& hash : pending_passwords_) {
+      static_cast<void>(user.apply('#' + hash, context));
+    }
+  }
+  // This node missed changes while it was down: close connections authenticated by outdated users.
+  if (cluster_.is_from_before(before))
+    return node_.exec.rights().begin_anew(std::move(users).value());
+  node_.exec.rights().replace_all(std::move(users).value(), nullptr);
+}
+
+// --- changes -------------------------------------------------------------------------------------
+
+bool MapUsers::may_change(NodeContext& context) const {
+  resp::ReplyWriter& reply = context.reply();
+  if (!cluster_.is_member()) {
+    reply.error(errors::kNewcomer);
+  } else if (!context.may_block()) {
+    reply.error(errors::kUsersNotInMulti);
+  } else {
+    return true;
+  }
+  return false;
+}
+
+std::vector<User> MapUsers::own_users(std::span<const std::string> named) const {
+  std::vector<User> own;
+  if (has_users(cluster_.map())) return own;
+  for (const std::vector<std::string>& line : node_.exec.rights().config_lines()) {
+    if (std::ranges::find(named, line[0]) != named.end()) continue;
+    own.push_back(*node_.exec.rights().find(line[0]));
+  }
+  return own;
+}
+
+User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
+  access::RuleContext context = node_.exec.rights().rule_context();
+  User made(std::string(name), context);
+  if (const std::string* const line = map.find_setting(setting_of_user(name)); line != nullptr) {
+    context.skips_unknown = true;
+    auto user = access::user_of_line(*line, context);
+    return user ? std::move(user).value() : made;
+  }
+  const User* const own = node_.exec.rights().find(name);
+  const bool is_own = own != nullptr && (!has_users(map) || name == User::kDefaultName);
+  return is_own ? *own : made;
+}
+
+// A pending change of one user by ACL rules.
+struct MapUsers::Draft {
+  std::string name;
+  std::vector<std::string> rules;
+  std::string line{};          // the ACL line from the last time that the rules were applied
+  std::optional<User> user{};  // the user of that line
+  std::string problem{};       // the error, if the user cannot be changed
+};
+
+void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
+  const std::string* const present = map.find_setting(setting_of_user(draft.name));
+  User user = find_in(map, draft.name);
+  const std::vector<std::string_view> words(draft.rules.begin(), draft.rules.end());
+  const auto applied = user.apply_all(words, node_.exec.rights().rule_context());
+  draft.line = access::line_of(user);
+  draft.user = user;
+  if (!applied) draft.problem = "ERR " + applied.error();
+  if (draft.line.size() > topology::kSettingValueMax) draft.problem = errors::kUsersTooLarge;
+  const size_t others = bytes_of_users(map) - (present != nullptr ? present->size() : 0);
+  if (others + draft.line.size() > kBytesMax) draft.problem = kUsersTakeTooMuch;
+}
+
+void MapUsers::apply(NodeContext& context, std::string_view name,
+                     std::span<const std::string_view> rules) {
+  if (!may_change(context)) return;
+  const std::vector<std::string> named = {std::string(name)};
+  const std::vector<User> own = own_users(named);
+  const size_t added = node_.exec.rights().find(name) == nullptr ? 1 : 0;
+  if (node_.exec.rights().users().size() + added > kUsersMax) {
+    return context.reply().error(errors::kUsersTooLarge);
+  }
+  const auto draft =
+      std::make_shared<Draft>(Draft{.name = named[0], .rules = {rules.begin(), rules.end()}});
+  std::vector<ChangeStep> steps;
+  for (const Marker& marker : kMarkers) {
+    const bool is_needed = std::ranges::any_of(own, marker.is_needed_by);
+    steps.emplace_back([this, draft, marker, is_needed](const ClusterMap& map) {
+      draw_up(*draft, map);
+      const bool is_set = draft->problem.empty() &&
+                          (is_needed || (draft->user && (*draft->user.*marker.is_needed_by)()));
+      return is_set ? set_to(std::string(marker.setting), "yes")(map) : std::nullopt;
+    });
+  }
+  const auto unless_refused = [&draft](ChangeStep step) -> ChangeStep {
+    return [draft, step = std::move(step)](const ClusterMap& map) {
+      return draft->problem.empty() ? step(map) : std::nullopt;
+    };
+  };
+  if (name == User::kDefaultName && std::ranges::any_of(rules, &resets_passwords)) {
+    steps.push_back(unless_refused([](const ClusterMap& map) {
+      return record_override(map, std::array{std::string(kPasswordSetting)});
+    }));
+  }
+  for (const User& user : own) {
+    steps.push_back(unless_refused(set_to(setting_of_user(user.name()), access::line_of(user))));
+  }
+  steps.emplace_back([this, draft](const ClusterMap& map) -> std::optional<topology::MapChange> {
+    const std::string setting = setting_of_user(draft->name);
+    const std::string* const present = map.find_setting(setting);
+    // A leader that failed before answering may still have committed the change.
+    if (present != nullptr && *present == draft->line) return std::nullopt;
+    if (draft->problem.empty()) draw_up(*draft, map);
+    const bool is_so = present != nullptr && *present == draft->line;
+    if (is_so || !draft->problem.empty()) return std::nullopt;
+    const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
+    return topology::ReplaceSetting{.name = setting, .seen = seen, .value = draft->line};
+  });
+  steps.push_back(unless_refused(confirm_users_step(node_, named)));
+  // Skipped if the change was refused, or other nodes would lose their startup users.
+  steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
+  change_map(
+      context, std::move(steps),
+      [draft](resp::ReplyWriter& out) {
+        if (!draft->problem.empty()) return out.error(draft->problem);
+        out.ok();
+      },
+      await_members(context));
+}
+
+void MapUsers::change(NodeContext& context, std::vector<User> changed,
+                      const std::vector<std::string>& removed,
+                      std::function<void(resp::ReplyWriter&)> reply) {
+  if (!may_change(context)) return;
+  std::vector<std::string> named = removed;
+  for (const User& user : changed) named.push_back(user.name());
+  for (User& user : own_users(named)) changed.push_back(std::move(user));
+  std::vector<ChangeStep> steps;
+  for (const Marker& marker : kMarkers) {
+    if (std::ranges::none_of(changed, marker.is_needed_by)) continue;
+    steps.push_back(set_to(std::string(marker.setting), "yes"));
+  }
+  std::vector<std::string> lines;
+  std::map<std::string_view, size_t> all;  // the size of each user's line after the change
+  for (const auto& [name, user] : node_.exec.rights().users())
+    all[name] = access::line_of(*user).size();
+  for (const std::string& name : removed) all.erase(name);
+  for (const User& user : changed) {
+    lines.push_back(access::line_of(user));
+    all[user.name()] = lines.back().size();
+    steps.push_back(set_to(setting_of_user(user.name()), lines.back()));
+  }
+  const auto is_too_long = [](const std::string& line) {
+    return line.size() > topology::kSettingValueMax;
+  };
+  if (all.size() > kUsersMax || std::ranges::any_of(lines, is_too_long)) {
+    return context.reply().error(errors::kUsersTooLarge);
+  }
+  size_t bytes = 0;
+  for (const auto& [name, size] : all) bytes += size;
+  if (bytes > kBytesMax) return context.reply().error(kUsersTakeTooMuch);
+  for (const std::string& name : removed) {
+    steps.push_back(set_to(setting_of_user(name), std::nullopt));
+  }
+  steps.push_back(confirm_users_step(node_, std::move(named)));
+  steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
+  change_map(
+      context, std::move(steps),
+      [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
+        // A concurrent change may have overwritten these users.
+        const bool has_all = std::ranges::all_of(lines, [this](const std::string& line) {
+          return lines_.find('\n' + line + '\n') != std::string::npos;
+        });
+        if (!has_all) return out.error(errors::kUsersChanged);
+        if (reply) return reply(out);
+        out.ok();
+      },
+      await_members(context));
+}
+
+bool has_default_user_in_map(Modules& node) {
+  return node.runtime.cluster() != nullptr &&
+         default_line(node.runtime.cluster()->map()) != nullptr;
+}
+
+std::optional<User> default_user_in(const ClusterMap& map) {
+  const std::string* const line = default_line(map);
+  if (line == nullptr) return std::nullopt;
+  auto user = access::user_of_line(*line, stored_line_context());
+  if (!user) return std::nullopt;
+  return std::move(user).value();
+}
+
+std::optional<topology::MapChange> change_default_user(const ClusterMap& map,
+                                                       std::span<const std::string> rules) {
+  const std::string* const line = default_line(map);
+  std::optional<User> user = default_user_in(map);
+  if (line == nullptr || !user) return std::nullopt;
+  for (const std::string& rule : rules) static_cast<void>(user->apply(rule, stored_line_context()));
+  return topology::ReplaceSetting{
+      .name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
+}
+
+std::string_view name_in_user_line(std::string_view line) {
+  line.remove_prefix(std::string_view("user ").size());
+  return line.substr(0, line.find(' '));
+}
+
+std::vector<StoredUser> stored_users(const ClusterMap& map) {
+  std::vector<StoredUser> users;
+  for (const Setting& setting : map.settings) {
+    if (!setting.name.starts_with(kUserSetting) || !setting.value.starts_with("user ")) continue;
+    users.push_back({.name = name_in_user_line(setting.value),
+                     .name_hash = std::string_view(setting.name).substr(kUserSetting.size()),
+                     .line = setting.value});
+  }
+  return users;
+}
+
+UserComparison compare_users(const ClusterMap& map, std::span<const std::string> lines) {
+  if (!has_users(map)) return {};
+  std::map<std::string_view, std::string_view> stored;
+  for (const StoredUser& user : stored_users(map)) stored[user.name] = user.line;
+  size_t differing = 0;
+  for (const std::string& line : lines) {
+    const auto found = stored.extract(name_in_user_line(line));
+    if (found.empty() ||
+        without_sanitize_flag(std::string(found.mapped())) != without_sanitize_flag(line)) {
+      ++differing;
+    }
+  }
+  stored.erase(User::kDefaultName);
+  return {.differing = differing, .undeclared = stored.size()};
+}
+
+std::vector<Setting> users_to_found_with(const SettingValues& values) {
+  std::vector<Setting> found;
+  if (values.users.empty()) return found;
+  found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
+  const access::RuleContext context = stored_line_context();
+  std::vector<User> users;
+  for (const std::string& line : values.users) {
+    const auto user = access::user_of_line(line, context);
+    if (user) users.push_back(*user);
+    found.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
+  }
+  for (const Marker& marker : kMarkers) {
+    if (std::ranges::none_of(users, marker.is_needed_by)) continue;
+    found.push_back({.name = std::string(marker.setting), .value = "yes"});
+  }
+  return found;
+}
+
+}  // namespace quoris::server

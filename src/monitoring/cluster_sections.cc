@@ -1,0 +1,257 @@
+#include "monitoring/cluster_sections.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "admin/modules.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
+#include "config/map_watch.h"
+#include "monitoring/info_sections.h"
+#include "routing/shared_data.h"
+#include "view/cluster_replies.h"
+#include "view/node_figures.h"
+
+namespace quoris::server {
+namespace {
+
+// Returns this node's state. A node that is missing from the map has been removed.
+std::string_view own_state(const ClusterView& view) {
+  const topology::ClusterMap& map = view.map();
+  const topology::Member* self = map.find(view.self);
+  if (self == nullptr) return "REMOVED";
+  return name_of(view.statuses[static_cast<size_t>(self - map.members.data())].state);
+}
+
+// Formats relay routes: "node2=node3" means that node2 is reached through node3.
+std::string format_routes(const topology::ClusterMap& map,
+                          const std::vector<std::pair<NodeNumber, NodeNumber>>& routes) {
+  std::string text;
+  for (const auto& [to, by] : routes) {
+    const topology::Member* const end = map.find(to);
+    const topology::Member* const relay = map.find(by);
+    if (end == nullptr || relay == nullptr) continue;
+    text += fmt::format("{}{}={}", text.empty() ? "" : ",", end->name, relay->name);
+  }
+  return text;
+}
+
+void write_slots_ports(const SettingValues& values, const topology::ClusterMap& map,
+                       InfoWriter& out) {
+  out.add("cluster_slots_port", values.slots_port);
+  out.add("cluster_slots_replica_port", values.slots_replica_port);
+  out.add("cluster_tls_slots_port", values.tls_slots_port);
+  out.add("cluster_tls_slots_replica_port", values.tls_slots_replica_port);
+  out.add("cluster_nodes_with_slots_port",
+          std::ranges::count_if(map.members, [&map](const topology::Member& member) {
+            return !slots_address(map, member).empty();
+          }));
+}
+
+}  // namespace
+
+void write_consistency_section(Modules& node, InfoWriter& out) {
+  const LevelCounts& counts = node.runtime.stats().levels;
+  const auto write = [&out](std::string_view kind, const auto& all) {
+    for (size_t i = 0; i < all.size(); ++i) {
+      out.line("consistency_{}_{}:answered={},refused={},uncertain={}", kind,
+               to_lower(level_name(static_cast<Level>(i))), all[i].answered, all[i].refused,
+               all[i].uncertain);
+    }
+  };
+  write("reads", counts.reads);
+  write("writes", counts.writes);
+  SharedData* const shared = node.shared_data;
+  if (shared == nullptr) return;
+  const member::ReplicationStats total = shared->replication().status().total;
+  out.add(Aliased{"consistency_replicas_compared", "consistency_copies_compared"},
+          total.replicas_compared);
+  out.add(Aliased{"consistency_replicas_differed", "consistency_copies_differed"},
+          total.replicas_differed);
+  out.add("consistency_values_compared", total.values_compared);
+  out.add("consistency_values_differed", total.leaves_differed);
+}
+
+// Returns the replication state of a peer, as INFO shows it.
+std::string_view state_of(const member::PeerProgress& peer_progress) {
+  if (!peer_progress.is_linked) return "unreachable";
+  return peer_progress.in_sync == peer_progress.replicas ? "online" : "catching-up";
+}
+
+std::string format_numbers(const std::vector<NodeNumber>& numbers) {
+  std::string text;
+  for (const NodeNumber number : numbers) {
+    if (!text.empty()) text += ',';
+    text += fmt::format("{}", raw(number));
+  }
+  return text;
+}
+
+member::BusStats channel_of(Modules& node) {
+  return node.runtime.cluster() == nullptr ? member::BusStats() : node.runtime.cluster()->channel();
+}
+
+void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
+  out.add("cluster_enabled", node.runtime.reports_cluster_mode(port) ? 1 : 0);
+  if (cluster == nullptr) return;
+  const ClusterView view = cluster->view();
+  const topology::ClusterMap& map = view.map();
+  const ClusterStats figures = cluster_stats(view);
+  out.add("cluster_name", map.name);
+  out.add("cluster_id", map.id);
+  out.add("cluster_node_name", cluster->name());
+  out.add("cluster_node_number", raw(cluster->number()));
+  out.add("cluster_node_state", own_state(view));
+  out.add("cluster_boot", uint64_t{topology::start_count(cluster->boot())});
+  out.add("cluster_state", figures.is_ok ? "ok" : "fail");
+  out.add("cluster_known_nodes", figures.known_nodes);
+  out.add("cluster_size", figures.nodes_with_slots);
+  write_slots_ports(node.runtime.values(), map, out);
+  out.add("cluster_map_version", raw(map.version));
+  out.add("cluster_map_hash", fmt::format("{:016x}", cluster->map_hash()));
+  out.add("cluster_current_epoch", raw(figures.current_epoch));
+  out.add("cluster_my_epoch", raw(figures.own_epoch));
+  out.add("cluster_partitions", map.partitions.size());
+  out.add("cluster_partition_capacity", uint64_t{topology::partition_capacity(map)});
+  out.add("cluster_split_state", topology::split_status(map).state);
+  size_t moving = 0;
+  for (const topology::Partition& partition : map.partitions) {
+    moving += partition.is_moving() ? 1 : 0;
+  }
+  out.add("cluster_partitions_moving", moving);
+  if (cluster->is_member()) {
+    const topology::MoveStats moves = node.map_watch->moves.stats();
+    out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
+            moves.is_paused ? "paused" : "running");
+    out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
+    out.add(Aliased{"cluster_replicas_to_create", "cluster_copies_to_make"}, moves.left);
+    out.add(Aliased{"cluster_rebalancing_seconds_left", "cluster_moves_seconds_left"},
+            moves.seconds_left);
+  }
+  out.add("cluster_replication_wanted", map.replication_wanted);
+  out.add("cluster_replication_in_force", map.replication_in_force);
+  const member::BusStats channel = cluster->channel();
+  out.add("cluster_frames_malformed", channel.troubles.malformed);
+  out.add("cluster_links_refused", channel.troubles.refused);
+  out.add("cluster_links_silent", channel.troubles.silent);
+}
+
+namespace {
+
+// These lines have field names inside their values, so they are written once per set of names.
+void write_replica_lines(const member::Replication& replication, const topology::ClusterMap& map,
+                         const LocalReplicaCounts& local, InfoWriter& out) {
+  constexpr Aliased kReplicas{"replicas", "copies"};
+  constexpr Aliased kInSync{"in_sync", "in_line"};
+  const std::vector<member::PeerProgress> peers = replication.peer_progress();
+  for (const auto spelling : {&Aliased::name, &Aliased::alias}) {
+    const std::string_view replicas = kReplicas.*spelling;
+    const std::string_view in_sync = kInSync.*spelling;
+    out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_sync);
+    // Like Redis's slave0 and slave1, the lines are numbered, here by the stable node number.
+    for (const member::PeerProgress& peer : peers) {
+      const topology::Member* const member = map.find(peer.node);
+      out.line("{}_at{}:name={},state={},full={},{}={},{}={},lag={},lag_bytes={},lag_ms={}",
+               replicas, raw(peer.node), member != nullptr ? member->name : std::string(),
+               state_of(peer), peer.is_full ? 1 : 0, replicas, peer.replicas, in_sync, peer.in_sync,
+               peer.lag, peer.lag_bytes, peer.lag_us / kUsPerMs);
+    }
+  }
+}
+
+}  // namespace
+
+void write_replica_info(Modules& node, InfoWriter& out) {
+  if (node.shared_data == nullptr) return;
+  const member::Replication& replication = node.shared_data->replication();
+  const topology::ClusterMap& map = node.runtime.cluster()->map();
+  const LocalReplicaCounts replicas = local_replica_counts(node);
+  out.add(Aliased{"partitions_led", "copies_led"}, replicas.led);
+  write_replica_lines(replication, map, replicas, out);
+  out.add(Aliased{"relay_routes", "copies_routes"}, format_routes(map, replication.routes()));
+  const member::ReplicationStatus shown = replication.status();
+  out.add(Aliased{"resyncs_sending", "copies_walks_given"}, shown.resyncs.outgoing);
+  out.add(Aliased{"resyncs_waiting", "copies_walks_waiting"}, shown.resyncs.waiting);
+  out.add(Aliased{"resyncs_receiving", "copies_walks_taken"}, shown.resyncs.incoming);
+  const member::ReplicationStats& total = shown.total;
+  out.add(Aliased{"backlog_changes_resent", "copies_changes_resent"}, total.tail_changes);
+  out.add(Aliased{"resync_keys_sent", "copies_keys_sent"}, total.resync_keys_sent);
+  out.add(Aliased{"resync_keys_received", "copies_keys_taken"}, total.resync_keys_received);
+  out.add(Aliased{"possible_losses", "copies_possible_losses"}, total.losses);
+  out.add(Aliased{"replicas_compared", "copies_compared"}, total.replicas_compared);
+  out.add(Aliased{"replicas_differed", "copies_differed"}, total.replicas_differed);
+  out.add("repairs", total.repairs);
+  out.add("read_repairs", total.read_repairs);
+  out.add("keys_repaired", total.keys_repaired);
+  out.add("local_replica_reads", node.shared_data->router().reader().reads());
+  out.add("primary_reads", node.shared_data->router().primary_reads());
+  out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
+  out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
+  out.add("request_retries", shown.retries);
+  out.add("open_requests", node.shared_data->backpressure().open_requests());
+  out.add("overload_pauses", node.shared_data->backpressure().pauses());
+  const Segments::Stats& segments = node.shared_data->router().segments().stats();
+  out.add("request_segments", segments.segments);
+  out.add("request_segment_commands", segments.commands);
+  out.add("request_segments_expanded", segments.expanded);
+  const Bundles::Stats& bundles = node.shared_data->router().bundles().stats();
+  out.add("request_bundles", bundles.bundles);
+  out.add("request_bundle_commands", bundles.commands);
+  out.add("request_bundles_expanded", bundles.expanded);
+}
+
+void write_raft_section(Modules& node, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
+  const auto raft = cluster == nullptr ? std::nullopt : cluster->raft();
+  if (!raft) return;
+  const topology::Member* leader = cluster->map().find(raft->leader);
+  out.add("raft_role", raft->role);
+  out.add("raft_term", raw(raft->term));
+  out.add("raft_leader", raw(raft->leader));
+  out.add("raft_leader_name", leader != nullptr ? leader->name : std::string());
+  out.add("raft_commit_index", raw(raft->commit_index));
+  out.add("raft_applied_index", raw(raft->applied_index));
+  out.add("raft_durable_index", raw(raft->durable_index));
+  out.add("raft_last_index", raw(raft->last_index));
+  out.add("raft_log_bytes", raft->log_bytes);
+  out.add("raft_voters", format_numbers(raft->voters));
+  out.add("raft_learners", format_numbers(raft->learners));
+  out.add("raft_lease_left_ms", raft->lease_left_us / kUsPerMs);
+  out.add("raft_elections_won", raft->elections_won);
+  out.add("raft_leases_granted", raft->leases_granted);
+  out.add("raft_leases_denied", raft->leases_denied);
+  out.add("raft_proposals", raft->proposals);
+  out.add("raft_proposals_refused", raft->proposals_refused);
+}
+
+void write_gossip_section(Modules& node, InfoWriter& out) {
+  const member::Member* cluster = node.runtime.cluster();
+  const auto gossip = cluster == nullptr ? std::nullopt : cluster->gossip();
+  if (!gossip) return;
+  out.add("gossip_members", gossip->members);
+  out.add("gossip_alive", gossip->alive);
+  out.add("gossip_suspect", gossip->suspect);
+  out.add("gossip_down", gossip->down);
+  out.add("gossip_probes", gossip->probes);
+  out.add("gossip_probes_failed", gossip->probes_failed);
+  out.add("gossip_help_asked", gossip->help_asked);
+  out.add("gossip_accusations", gossip->accusations);
+  out.add("gossip_declared_down", gossip->declared_down);
+  out.add("gossip_refutations", gossip->refutations);
+  out.add("gossip_local_health", gossip->local_health);
+  out.add("gossip_news", gossip->news);
+  out.add("gossip_late", gossip->late);
+  out.add("gossip_late_usec_max", gossip->late_us_max);
+  out.add("gossip_malformed", gossip->malformed);
+  out.add("gossip_strangers", gossip->strangers);
+  out.add("gossip_stale_lives", gossip->stale_lives);
+  out.add("gossip_dropped", gossip->dropped);
+}
+
+}  // namespace quoris::server

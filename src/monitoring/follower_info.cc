@@ -1,0 +1,38 @@
+#include "monitoring/follower_info.h"
+
+#include <string>
+
+#include "admin/modules.h"
+#include "server/stats/info_writer.h"
+#include "sites/journal/disk_backlog.h"
+#include "sites/journal/journal_client.h"
+#include "sites/replicaof/replicaof.h"
+
+namespace quoris::server {
+
+void write_journal_fields(Modules& node, uint64_t own_offset, InfoWriter& out) {
+  constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
+  const store::JournalStatus journal = node.journal.last_status();
+  const SourceStatus link = node.replicaof.status();
+  // As in Redis, a standby shows what it has applied.
+  const bool shows_link = node.replicaof.is_active() && !link.replication_id.empty();
+  const std::string& id = shows_link ? link.replication_id : journal.header.id;
+  const store::FormerJournalId previous = journal.previous();
+  out.add("master_replid", id.empty() ? node.runtime.run_id() : id);
+  out.add("master_replid2", previous.id.empty() ? kNoId : std::string_view(previous.id));
+  out.add("master_repl_offset", shows_link ? link.applied_offset : own_offset);
+  out.add("second_repl_offset", previous.id.empty() ? -1 : static_cast<int64_t>(previous.end) + 1);
+  out.add("repl_backlog_active", journal.is_on() ? 1 : 0);
+  out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
+  out.add("repl_backlog_first_byte_offset", journal.is_on() ? journal.first + 1 : 0);
+  out.add("repl_backlog_histlen", journal.end - journal.first);
+  if (!journal.is_on()) return;
+  out.add("repl_unportable_commands", journal.header.unportable);
+  const DiskBacklog::Extent& files = node.disk_backlog->extent();
+  out.add("repl_backlog_disk_first_byte_offset", files.id.empty() ? 0 : files.first + 1);
+  out.add("repl_backlog_disk_histlen", files.end - files.first);
+  out.add("repl_backlog_disk_bytes", files.disk_bytes);
+  out.add("repl_backlog_disk_seconds", node.disk_backlog->retained_s());
+}
+
+}  // namespace quoris::server

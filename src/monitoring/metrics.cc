@@ -1,0 +1,50 @@
+#include "monitoring/metrics.h"
+
+#include <fmt/format.h>
+
+#include "monitoring/following_report.h"
+#include "monitoring/metric_writer.h"
+#include "monitoring/scrape.h"
+#include "monitoring/search_info.h"
+#include "monitoring/table_report.h"
+#include "monitoring/transaction_info.h"
+#include "monitoring/verdict/verdict_report.h"
+
+namespace quoris::server {
+namespace {
+
+void write_metric(const Metric& metric, const Scrape& scrape, MetricWriter& out) {
+  out.begin(metric);
+  if (metric.value != nullptr) {
+    out.add(metric.value(scrape));
+  } else {
+    metric.write(scrape, out);
+  }
+}
+
+void write_metric_alias(Metric metric, const Scrape& scrape, MetricWriter& out) {
+  const std::string help = fmt::format("Deprecated alias of {}.", metric.name);
+  metric.name = metric.alias;
+  metric.help = help;
+  write_metric(metric, scrape, out);
+}
+
+}  // namespace
+
+std::string metrics_text(Modules& node) {
+  const Scrape scrape = scrape_node(node);
+  std::string text;
+  MetricWriter out(text);
+  for (const std::span<const Metric> metrics :
+       {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics(),
+        following_metrics(), search_metrics(), verdict_metrics()}) {
+    for (const Metric& metric : metrics) {
+      if (metric.of_cluster && !scrape.is_member) continue;
+      write_metric(metric, scrape, out);
+      if (!metric.alias.empty()) write_metric_alias(metric, scrape, out);
+    }
+  }
+  return text;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,17 @@
+// The Transactions section of INFO and its metrics, both from one table.
+#pragma once
+
+#include <span>
+
+#include "monitoring/metrics.h"
+#include "server/stats/info_writer.h"
+
+namespace quoris::server {
+
+struct Modules;
+
+void write_transactions_section(Modules& node, InfoWriter& out);
+
+[[nodiscard]] std::span<const Metric> transaction_metrics();
+
+}  // namespace quoris::server

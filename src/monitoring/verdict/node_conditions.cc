@@ -1,0 +1,252 @@
+#include "monitoring/verdict/node_conditions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "admin/modules.h"
+#include "base/conditions/table.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "routing/shared_data.h"
+#include "server/exec/min_replicas.h"
+#include "server/storage/indexing.h"
+#include "sites/followers/followers.h"
+#include "sites/replicaof/replicaof.h"
+#include "switchover/failover.h"
+#include "view/failures.h"
+#include "view/keyspace_figures.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr uint64_t kMemoryHighPercent = 80;
+constexpr uint64_t kConnectionsHighPercent = 90;
+constexpr int64_t kCertificateNoticeS = int64_t{14} * kSecondsPerDay;
+constexpr int64_t kStandbyLagMaxMs = 10'000;
+
+void find_gate_reasons(const WriteGate& gate, RaisedConditions& found) {
+  for (const GateRow& row : gate_rows()) {
+    // Any election interrupts the lease, so find_standing() reports that only after a grace period.
+    if (!gate.has(row.reason) || row.reason == GateReason::awaiting_map) continue;
+    if (row.condition && !found.has(*row.condition)) found.raise(*row.condition);
+  }
+  if (found.has(Condition::joining)) found.clear(Condition::forming);
+  if (found.has(Condition::files_damaged)) found.clear(Condition::joining);
+}
+
+void find_phase(Modules& node, RaisedConditions& found) {
+  const bool drains =
+      node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
+  if (drains) found.raise(Condition::stopping);
+  if (node.exec.scripts().runs_long()) found.raise(Condition::script_busy);
+}
+
+void find_disk_faults(Modules& node, RaisedConditions& found) {
+  if (node.runtime.cluster() != nullptr && node.runtime.cluster()->is_raft_disk_failing())
+    found.raise(Condition::disk_failing, "the node can't write its Raft state");
+  if (!node.storage.durability().saving().figures().last_was_good)
+    found.raise(Condition::snapshot_failed);
+}
+
+// Says why member::Readiness is not satisfied. REQUIRES: find_disk_faults() has run.
+void find_standing(Modules& node, const member::Member& cluster, RaisedConditions& found) {
+  SharedData* const shared = node.shared_data;
+  if (shared == nullptr ? cluster.has_lease() : shared->replication().is_ready()) return;
+  if (!cluster.has_lease() && !cluster.is_held_back() && !cluster.reaches_majority()) {
+    const auto& raised = node.runtime.conditions().all();
+    const auto cause = raised.find(Condition::no_majority);
+    return found.raise(Condition::no_majority, cause == raised.end() ? "" : cause->second);
+  }
+  if (node.storage.is_loading()) return;
+  const bool blames_disk = found.has(Condition::disk_failing) || found.has(Condition::disk_full);
+  if (!cluster.has_lease()) {
+    if (blames_disk)
+      return found.raise(Condition::no_lease, "this node is out of service: its disk is failing");
+    return found.raise(Condition::no_lease, cluster.is_held_back()
+                                                ? "this node is out of service: check its clock"
+                                                : "");
+  }
+  const topology::ClusterMap& map = cluster.map();
+  const auto is_available = [&map](const auto& partition) { return has_majority(map, partition); };
+  if (std::ranges::none_of(map.partitions, is_available))
+    return found.raise(Condition::all_keys_unavailable);
+  found.raise(Condition::replicas_not_in_sync,
+              blames_disk ? "the replicas of this node are behind: its disk takes no writes" : "");
+}
+
+bool lacks_min_replicas(Modules& node) {
+  if (!requires_replicas(node.runtime.values()) || node.storage.is_loading()) return false;
+  if (node.shared_data == nullptr) return lacks_good_replicas(node.runtime, DbIndex{0});
+  if (!node.shared_data->has_begun()) return false;
+  for (uint16_t i = 0; i < node.shared_data->partitions(); ++i) {
+    if (node.shared_data->is_led_here(DbIndex{i}) && lacks_good_replicas(node.runtime, DbIndex{i}))
+      return true;
+  }
+  return false;
+}
+
+void find_held_writes(Modules& node, RaisedConditions& found) {
+  if (node.failover->is_waiting() || node.failover->is_handing_over())
+    found.raise(Condition::switchover_waiting);
+  if (lacks_min_replicas(node)) found.raise(Condition::min_replicas_unmet);
+}
+
+void find_limits(Modules& node, RaisedConditions& found) {
+  const SettingValues& values = node.runtime.values();
+  const MemoryLimit& memory = node.storage.memory_limit();
+  if (memory.refuses_writes()) found.raise(memory_full_condition(node));
+  const bool has_maxmemory = values.maxmemory != 0;
+  const uint64_t used = has_maxmemory ? node.storage.counted_memory() : node.storage.data_memory();
+  if ((!has_maxmemory || values.maxmemory_policy == EvictionPolicy::noeviction) &&
+      used > node.storage.budget().data_limit() / 100 * kMemoryHighPercent) {
+    found.raise(Condition::memory_high);
+  }
+  if (node.connections.clients().count_on_all_ports() * 100 >
+      static_cast<uint64_t>(values.maxclients) * kConnectionsHighPercent) {
+    found.raise(Condition::connections_high);
+  }
+}
+
+void find_index_faults(Indexing& indexing, RaisedConditions& found) {
+  constexpr size_t kShownNameBytesMax = 64;
+  if (const auto& name = indexing.withdrawn()) {
+    found.raise(Condition::index_change_withdrawn,
+                fmt::format("FT.ALTER of the search index {} was withdrawn for lack of memory",
+                            quote_for_display(name->substr(0, kShownNameBytesMax))));
+  }
+  if (indexing.health().delays_readiness()) found.raise(Condition::indexes_loading);
+  if (QUORIS_PLANTED("verdict: it ignores indexes")) return;
+  const search::EngineStatus status = indexing.engine().status();
+  if (status.is_catalog_damaged) found.raise(Condition::index_catalog_damaged);
+  const auto behind = std::ranges::find_if(status.indexes, &search::IndexStatus::is_behind);
+  if (behind != status.indexes.end() && indexing.health().is_lag_lasting()) {
+    found.raise(Condition::index_behind,
+                fmt::format("the search index {} is {}",
+                            quote_for_display(behind->name.substr(0, kShownNameBytesMax)),
+                            behind->is_building ? "being built, so its queries wait"
+                                                : "behind, so its queries are slow"));
+  }
+  const auto failed =
+      std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
+  if (failed == status.indexes.end()) return;
+  found.raise(Condition::index_failed,
+              fmt::format("the search index {} does not fit into memory, so its queries fail",
+                          quote_for_display(failed->name.substr(0, kShownNameBytesMax))));
+}
+
+void find_certificates(Modules& node, RaisedConditions& found) {
+  for (const CertificateExpiry& expiry : node.runtime.edge().certificate_expiries()) {
+    const int64_t left_s = expiry.not_after_s - node.runtime.now_ms() / 1'000;
+    if (left_s < 0) {
+      found.raise(Condition::certificate_expired,
+                  fmt::format("a certificate in {} has expired", expiry.setting));
+    }
+    if (left_s < kCertificateNoticeS) {
+      found.raise(Condition::certificate_expiring,
+                  fmt::format("a certificate in {} has less than 14 days left", expiry.setting));
+    }
+  }
+}
+
+bool is_site_empty(Modules& node) {
+  if (held_keys(node) > 0) return false;
+  const member::Member* const cluster = node.runtime.cluster();
+  return cluster == nullptr ||
+         std::ranges::none_of(cluster->map().members, [cluster](const topology::Member& member) {
+           return cluster->details(member.number).keys.value_or(0) > 0;
+         });
+}
+
+// The stream of Redis carries messages, but that of Quoris does not.
+void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
+  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
+  if (!source || !source->is_guarded) return;
+  size_t count = 0;
+  for (const Session* session : node.connections.clients().all()) {
+    if (session->is_subscribed()) ++count;
+  }
+  if (count == 0) return;
+  found.raise(Condition::standby_has_subscribers,
+              fmt::format("messages published at the source don't reach {} here",
+                          counted(count, "subscriber")));
+}
+
+void find_follower_faults(Modules& node, RaisedConditions& found) {
+  if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
+  const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
+  if (!standby) return;
+  found.raise(Condition::follower_lacks_indexes,
+              fmt::format("the standby {} runs a release without search", standby->label()));
+}
+
+void find_source_faults(Modules& node, RaisedConditions& found) {
+  if (is_in_full_sync(node)) {
+    found.raise(Condition::loading, "a full sync is loading the source's data");
+  }
+  if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
+  find_deaf_subscribers(node, found);
+  if (!node.replicaof.knows_status()) return;
+  const SourceStatus link = node.replicaof.status();
+  const auto raise_with_problem = [&](Condition condition) {
+    const std::string_view cause = condition_row(condition).cause;
+    found.raise(condition, link.problem.empty() ? "" : fmt::format("{} ({})", cause, link.problem));
+  };
+  // A site with keys stays ready: it may have restarted while its source is down.
+  if (!link.is_up() && link.replication_id.empty() && is_site_empty(node))
+    found.raise(Condition::standby_never_synced);
+  if (link.problem.starts_with("OOM") && !node.storage.memory_limit().refuses_writes())
+    raise_with_problem(Condition::standby_memory_full);
+  if (link.needs_operator) raise_with_problem(Condition::standby_stopped);
+  if (link.phase == SourceStatus::Phase::syncing) {
+    raise_with_problem(Condition::standby_syncing);
+  } else if (!link.is_up()) {
+    raise_with_problem(Condition::source_link_down);
+  }
+  if (link.lag_ms > kStandbyLagMaxMs) {
+    found.raise(Condition::standby_lagging,
+                fmt::format("the standby is {} s behind", link.lag_ms / 1'000));
+  }
+  if (!link.missing_data.empty()) {
+    found.raise(Condition::source_data_skipped,
+                fmt::format("data of the source was skipped ({})", link.missing_data));
+  }
+}
+
+}  // namespace
+
+bool is_in_full_sync(const Modules& node) {
+  const member::Member* const cluster = node.runtime.cluster();
+  return node.replicaof.is_active() &&
+         (node.runtime.is_copying_source() ||
+          (cluster != nullptr && is_loading_from_source(cluster->map())));
+}
+
+Condition memory_full_condition(Modules& node) {
+  return node.runtime.gate().has(GateReason::following) ? Condition::standby_memory_full
+                                                        : Condition::memory_full;
+}
+
+RaisedConditions node_conditions(Modules& node) {
+  RaisedConditions found = node.runtime.conditions();
+  // The control plane only supplies a likely cause. find_standing() decides.
+  found.clear(Condition::no_majority);
+  node.runtime.edge().run_unmetered([&node, &found] {
+    find_gate_reasons(node.runtime.gate(), found);
+    find_phase(node, found);
+    find_disk_faults(node, found);
+    const member::Member* const cluster = node.runtime.cluster();
+    if (cluster != nullptr && !node.runtime.is_newcomer()) find_standing(node, *cluster, found);
+    find_held_writes(node, found);
+    find_limits(node, found);
+    find_index_faults(node.storage.indexing(), found);
+    find_certificates(node, found);
+    if (node.followers != nullptr) find_follower_faults(node, found);
+    if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
+  });
+  return found;
+}
+
+}  // namespace quoris::server

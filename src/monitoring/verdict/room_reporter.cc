@@ -1,0 +1,74 @@
+#include "monitoring/verdict/room_reporter.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "admin/cluster/cluster_admin.h"
+#include "admin/modules.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/closed_members.h"
+#include "cluster/topology/healing.h"
+#include "cluster/topology/losses.h"
+#include "monitoring/verdict/verdict.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/replica_memory.h"
+#include "server/storage/room_meter.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+namespace {
+
+// Beyond `heal-after`: the time for a platform to delete the old machine, and for the moves.
+constexpr uint64_t kRecentJoinNs = uint64_t{3600} * kNsPerSecond;
+
+bool needs_disk_space(Runtime& runtime) {
+  return runtime.conditions().has(Condition::disk_low) ||
+         runtime.conditions().has(Condition::disk_full) ||
+         closed_for(runtime.cluster()->map(), runtime.cluster()->number()) == topology::kLacksDisk;
+}
+
+bool has_all_data_replicated(Modules& node) {
+  constexpr std::array kDoubts = {Condition::not_settled, Condition::member_down,
+                                  Condition::member_silent, Condition::keys_unavailable,
+                                  Condition::too_few_replicas};
+  const Verdict verdict = verdict_of(node);
+  return !topology::has_unacknowledged_loss(node.runtime.cluster()->map()) &&
+         std::ranges::none_of(kDoubts, [&verdict](Condition one) { return verdict.has(one); });
+}
+
+}  // namespace
+
+void RoomReporter::tick(Modules& node) {
+  member::Member* const cluster = node.runtime.cluster();
+  const member::NodeLoad load = own_load(node.runtime, node.storage);
+  cluster->set_load(load);
+  cluster->set_evicts(load.default_limit == 0 &&
+                      evicts_any_key(node.runtime.values().maxmemory_policy));
+  const uint64_t now_ns = node.runtime.env().clock.monotonic_ns();
+  if (now_ns < due_ns_ && measured_ == cluster->map().version) return;
+  if (!cluster->supports(topology::Feature::safe_healing) || !cluster->map().shares_data() ||
+      node.storage.is_loading()) {
+    return cluster->report_room(std::nullopt);
+  }
+  due_ns_ = now_ns + tick_delay_us(node.runtime.env(), kUsPerSecond) * kNsPerUs;
+  measured_ = cluster->map().version;
+  if (!has_deleted_old_files_ && needs_disk_space(node.runtime) && has_all_data_replicated(node)) {
+    has_deleted_old_files_ = true;
+    cluster->delete_set_aside(node.runtime.env().disk, node.runtime.log());
+  }
+  topology::RoomReport room = measure_room(node.runtime, node.storage);
+  const topology::ClusterMap& map = cluster->map();
+  if (std::exchange(was_newcomer_, is_waiting_newcomer(map, cluster->number())) &&
+      room.stored > room.memory_limit / 3) {
+    recent_until_ns_ =
+        now_ns + kRecentJoinNs + healing_delay_us(map, topology::kHealAfterSetting) * kNsPerUs;
+  }
+  room.has_joined_recently = now_ns < recent_until_ns_;
+  room.largest_group = node.cluster_admin->split_watch().largest_group();
+  cluster->report_room(std::move(room));
+}
+
+}  // namespace quoris::server

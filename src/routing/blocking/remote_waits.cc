@@ -1,0 +1,485 @@
+#include "routing/blocking/remote_waits.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "base/units.h"
+#include "cluster/member/contract/timing.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "routing/shared_data.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/settings/buffer_limits.h"
+
+namespace quoris::server {
+
+// --- on the client's node -----------------------------------------------------------------------
+
+std::string RemoteWaits::encode(const Session& session, std::optional<WaitKeyView> key,
+                                std::span<const std::string_view> words,
+                                const std::optional<PermitRequest>& permit,
+                                int64_t deadline_ms) const {
+  RemoteRequestWriter content(RemoteRequestKind::blocking, session);
+  content.number(static_cast<uint64_t>(deadline_ms) << kPopDeadlineShift |
+                 raw(runtime_.cluster()->number()));
+  content.number(key ? raw(key->type) + uint64_t{1} : 0);
+  if (key) content.word(key->name);
+  content.words(words);
+  if (permit && reporter_.is_supported()) {
+    content.number(1);
+    content.word(encode_fields(*permit));
+  }
+  return content.take();
+}
+
+void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& answer) {
+  QUORIS_ASSERT(waiter.state() == Waiter::State::blocked);
+  if (waiter.pool != nullptr) ++waiter.pool->blocked;
+  const SessionId id = session.id();
+  waiter.type = static_cast<store::Type>(answer.type);
+  waiter.positions = answer.keys;
+  std::erase_if(waiter.positions, [&](uint32_t at) { return at >= waiter.request.lengths.size(); });
+  const QueueId queue{.database = waiter.db,
+                      .type = waiter.type,
+                      .group = std::string(waiter.again.group()),
+                      .claim = std::string(waiter.again.claim())};
+  waiter.queue = queue;
+  waiter.count = PopDemand::of(*waiter.request.command, waiter.arguments()).count;
+  // The sequencer doesn't tell primaries of waiting nodes, so this node has to poll. With a shared
+  // answer, the client whose attempt it was has just done so.
+  const bool spans_partitions = waiter.spans_partitions(runtime_.partitions());
+  const bool must_poll =
+      spans_partitions && (waiter.pool == nullptr || waiter.pool->shared_answer == nullptr);
+  if (!spans_partitions || waiter.type == store::Type::stream) {
+    waiter.for_each_key([&](std::string_view key) {
+      if (must_poll || woken_ticket(key) >= waiter.ticket) waiter.note_filled(key);
+    });
+  }
+  if (!queue.group.empty()) {
+    waiter.for_each_key([&](std::string_view key) {
+      const auto added =
+          groups_[queue.group].add({waiter.db, key, waiter.type}, {waiter.ticket, id});
+      if (added) waiter.group_queues.push_back(*added);
+    });
+  }
+  std::vector<std::string> for_queue;
+  if (!waiter.is_reader()) for_queue.swap(waiter.filled);
+  const bool reads_from_end = waiter.is_reader() && std::ranges::count(waiter.arguments(), "$") > 0;
+  waits_.block(*this, connections_.clients(), session, std::move(waiter), answer.timeout_ms);
+  update_listener();
+  if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
+  if (must_poll && queue.type != store::Type::stream) {
+    waits_.at(id).for_each_key([&](std::string_view key) {
+      watch({queue.database, key, queue.type});
+    });
+  }
+  schedule_poll(false);
+  if (!queue.claim.empty()) schedule_poll(true);
+  for (const std::string& key : for_queue) wake_queue(key, queue);
+}
+
+// Registrations name keyspaces of partition 0, so all keys have to be polled again.
+void RemoteWaits::on_fork() {
+  registrations_ = {};
+  watched_.clear();
+  if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
+  for (const auto& [id, waiter] : waits_.all())
+    waits_.at(id).route_anew(runtime_.key_layout(), runtime_.partitions());
+}
+
+void RemoteWaits::follow_primaries() {
+  const topology::ClusterMap& map = runtime_.cluster()->map();
+  if (std::exchange(map_version_, map.version) == map.version) return;
+  // After a fork, resume() polls all keys.
+  const bool is_comparable =
+      epochs_.size() == map.partitions.size() && epochs_.size() == runtime_.partitions();
+  epochs_.resize(map.partitions.size());
+  std::vector<bool> is_new(epochs_.size());
+  for (size_t i = 0; i < epochs_.size(); ++i) {
+    is_new[i] = std::exchange(epochs_[i], map.partitions[i].epoch) != map.partitions[i].epoch;
+  }
+  if (!is_comparable || std::ranges::count(is_new, true) == 0) return;
+  if (QUORIS_PLANTED("server: a blocked client relies on notifications")) return;
+  // An attempt that is in flight may have registered at the old primary.
+  woken_tickets_.fill(last_ticket_);
+  std::erase_if(watched_,
+                [&](const WaitKey& key) { return is_new[raw(runtime_.database_of(key.name))]; });
+  poll(false, is_new);
+}
+
+void RemoteWaits::fail_all() {
+  for (Session* const session : connections_.clients().all()) {
+    if (!waits_.all().contains(session->id())) continue;
+    if (waits_.at(session->id()).is_read()) session->blocked().is_taking = false;
+    connections_.clients().interrupt(*session, UnblockReason::isolated);
+  }
+}
+
+void RemoteWaits::schedule_poll(bool claims_only) {
+  const auto is_polled = [&](const auto& one) {
+    return !claims_only || !one.second.queue.claim.empty();
+  };
+  bool& is_scheduled = is_poll_scheduled_[claims_only ? 1 : 0];
+  if (is_scheduled || std::ranges::none_of(waits_.all(), is_polled)) return;
+  is_scheduled = true;
+  const uint64_t us = claims_only ? member::timing().claim_poll_interval_us
+                                  : member::timing().blocked_poll_interval_us;
+  static_cast<void>(runtime_.env().timers.schedule(us, [this, claims_only, &is_scheduled] {
+    is_scheduled = false;
+    if (!claims_only) watched_.clear();
+    if (claims_only || !QUORIS_PLANTED("server: a blocked client relies on notifications"))
+      poll(claims_only);
+    schedule_poll(claims_only);
+  }));
+}
+
+// Polls all awaited keys. Only a command can detect the new entries of a stream, so there all
+// clients in XREAD retry, all stalled consumers, and the first other consumer of each queue.
+void RemoteWaits::poll(bool claims_only, const std::vector<bool>& only) {
+  std::map<uint64_t, SessionId> polling;
+  for (const auto& [key, waiters] : waits_.index().queues()) {
+    if (!only.empty() && !only[raw(runtime_.database_of(key.name))]) continue;
+    if (serves_in_place()) {
+      if (!claims_only || key.type == store::Type::stream) mark_ready({key.db, key.name, key.type});
+      continue;
+    }
+    if (key.type != store::Type::stream) {
+      if (!claims_only) watch({key.db, key.name, key.type});
+      continue;
+    }
+    const auto add_poll = [&, name = key.name](SessionId id) {
+      Waiter& waiter = waits_.at(id);
+      waiter.note_filled(name);
+      polling.emplace(waiter.ticket, id);
+    };
+    std::map<QueueId, SessionId> pollers;
+    waiters.for_each([&](SessionId id) {
+      const Waiter& waiter = waits_.at(id);
+      if (waiter.queue.claim.empty() ? claims_only
+                                     : runtime_.gate().holds(GateAction::client_write))
+        return;
+      if (connections_.clients().find(id)->is_leaving()) return;
+      if (waiter.is_reader() || waiter.is_stalled) return add_poll(id);
+      pollers.try_emplace(waiter.queue, id);
+    });
+    for (const auto& [queue, id] : pollers) add_poll(id);
+  }
+  for (const auto& [ticket, id] : polling) waits_.at(id).retry();
+}
+
+// The timeout takes effect when these retries have found nothing, or one of them has failed.
+void RemoteWaits::poll_before_timeout(SessionId id) {
+  Waiter& waiter = waits_.at(id);
+  waiter.for_each_key([&waiter](std::string_view key) { waiter.note_filled(key); });
+  waiter.retry();
+  waiter.last_polls = waiter.filled.size();
+}
+
+void RemoteWaits::watch(WaitKeyView key) {
+  if (watched_.contains(key)) return;
+  WaitKey polled{.db = key.db, .name = std::string(key.name), .type = key.type};
+  watched_.insert(polled);
+  Session& session = *connections_.clients().find(waits_.index().next(key)->session);
+  const PartitionIndex partition{raw(runtime_.database_of(key.name))};
+  Request request =
+      Request::of({.read = Level::one, .write = Level::one}, partition, true,
+                  encode(session, key, {}, reporter_.for_poll({key.db, polled.name, key.type})));
+  request.counted.reset();
+  request.is_ordered = false;
+  const auto ended = [this, polled = std::move(polled)](member::Outcome outcome,
+                                                        std::string&& reply) {
+    BlockingAnswer answer;
+    const bool is_answered = outcome == member::Outcome::done && FieldReader(reply).get(answer);
+    if (is_answered && answer.waits) return;
+    watched_.erase(polled);
+    if (is_answered) wake_queue(polled.name, {.database = polled.db, .type = polled.type});
+  };
+  router_.driver().send(session, std::move(request), ended);
+}
+
+std::optional<KeyWaiter> RemoteWaits::next_waiter(WaitKeyView key, const std::string& group,
+                                                  uint64_t after) const {
+  if (group.empty()) return waits_.index().next(key, after);
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? std::nullopt : found->second.next(key, after);
+}
+
+// Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
+// has a request in flight retries after the response.
+void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
+  if (serves_in_place()) return mark_ready({queue.database, key, queue.type});
+  while (const auto next = next_waiter({queue.database, key, queue.type}, queue.group, after)) {
+    after = next->ticket;
+    Waiter& waiter = waits_.at(next->session);
+    if (waiter.queue != queue) continue;
+    if (QUORIS_PLANTED("order: the newest waiter is served first") &&
+        waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
+      continue;
+    }
+    if (!waiter.is_in_flight() && connections_.clients().find(next->session)->is_leaving())
+      continue;
+    waiter.note_filled(key);
+    waiter.retry();
+    if (!waiter.is_stalled) return;
+  }
+}
+
+// Wakes the clients blocked on the key, for every type: the notification doesn't name the type.
+void RemoteWaits::wake(DbIndex database, std::string_view key) {
+  for (auto at = watched_.lower_bound(WaitKeyView{.db = database, .name = key});
+       at != watched_.end() && at->db == database && at->name == key;) {
+    at = watched_.erase(at);
+  }
+  note_woken(key);
+  std::set<QueueId> queues;
+  const auto wake_waiters = [&](const WaitKey& awaited, const WaitQueue& waiters) {
+    if (serves_in_place()) return mark_ready({database, key, awaited.type});
+    // Only streams have several queues, or XREAD clients.
+    if (awaited.type != store::Type::stream) {
+      queues.insert({.database = database, .type = awaited.type});
+      return;
+    }
+    waiters.for_each([&](SessionId id) {
+      Waiter& waiter = waits_.at(id);
+      if (waiter.is_reader()) {
+        waiter.note_filled(key);
+        waiter.retry();
+      } else {
+        queues.insert(waiter.queue);
+      }
+    });
+  };
+  waits_.index().for_each_queue(database, key, wake_waiters);
+  for (const QueueId& queue : queues) wake_queue(key, queue);
+}
+
+// A retry can fail where those of the clients behind it would succeed: they may use a lower
+// consistency level, or need neither the sequencer nor this client's other keys.
+void RemoteWaits::update_stalled(Waiter& waiter, member::Outcome outcome) {
+  if (outcome == member::Outcome::done) {
+    waiter.is_stalled = false;
+    return;
+  }
+  if (outcome != member::Outcome::unavailable && !waiter.is_sequenced) return;
+  if (std::exchange(waiter.is_stalled, true)) return;
+  if (waiter.is_sequenced) stall_transactions_behind(waiter);
+  reporter_.report_later(waiter.permit_queue(waiter.asked));
+  wake_queue(waiter.asked, waiter.queue, waiter.ticket);
+  for (const std::string& key : waiter.filled) wake_queue(key, waiter.queue, waiter.ticket);
+}
+
+// Each failure at the sequencer takes seconds, so the clients that may share it retry together.
+void RemoteWaits::stall_transactions_behind(const Waiter& failed) {
+  const WaitKeyView key{.db = failed.db, .name = failed.asked, .type = failed.type};
+  for (uint64_t after = failed.ticket; const auto next = waits_.index().next(key, after);) {
+    after = next->ticket;
+    Waiter& waiter = waits_.at(next->session);
+    if (!waiter.is_stalled && !waiter.retries_at_sequencer(runtime_.partitions())) return;
+    waiter.is_stalled = true;
+  }
+}
+
+void RemoteWaits::serve(SessionId id, std::string&& reply) {
+  Waiter& waiter = waits_.at(id);
+  QUORIS_ASSERT(waiter.state() == Waiter::State::blocked);
+  waiter.reply = std::move(reply);
+  const QueueId queue = waiter.queue;
+  std::vector<std::string> keys;
+  if (!waiter.is_reader()) {
+    waiter.note_filled(waiter.asked);
+    // The command's order is the keys' priority.
+    waiter.for_each_key([&](std::string_view key) {
+      if (std::erase(waiter.filled, key) > 0) keys.emplace_back(key);
+    });
+    for (const std::string& key : keys) {
+      // A pop at its key's primary has reported the next client itself.
+      const PermitQueue served = waiter.permit_queue(key);
+      if (waiter.is_sequenced || waiter.is_in_window || key != waiter.asked ||
+          reporter_.has_deferred(served)) {
+        reporter_.report_later(served);
+      }
+    }
+  }
+  if (waiter.is_in_window && keys.size() == 1 && queue.claim.empty() && !serves_in_place())
+    keys.clear();
+  // The next permit may be another node's. A poll finds that out more cheaply than a retry.
+  const bool polls = keys.size() == 1 && !waiter.has_next_permit &&
+                     queue.type != store::Type::stream && !serves_in_place() &&
+                     reporter_.is_supported();
+  connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
+  if (polls) {
+    const WaitKeyView key{queue.database, keys.front(), queue.type};
+    unwatch({key.db, keys.front(), key.type});
+    if (waits_.index().next(key)) watch(key);
+    return;
+  }
+  // Wake the next clients, because the keys may hold more elements.
+  for (const std::string& key : keys) wake_queue(key, queue);
+}
+
+void RemoteWaits::forget(SessionId id) {
+  const Waiter waiter = waits_.take(id);
+  if (waiter.pool != nullptr) pools_.unblock(*waiter.pool);
+  if (waiter.is_reader()) return;
+  if (const auto group = groups_.find(waiter.queue.group); group != groups_.end()) {
+    for (const auto& queue : waiter.group_queues) group->second.remove(queue, waiter.ticket);
+    if (group->second.queues().empty()) groups_.erase(group);
+  }
+  // Idle workers with many keys leave and return all the time, so they report only when asked.
+  constexpr size_t kReportedKeysMax = 8;
+  if (!waiter.spans_partitions(runtime_.partitions()) &&
+      waiter.positions.size() <= kReportedKeysMax) {
+    waiter.for_each_key([&](std::string_view key) {
+      if (!waits_.index().next({waiter.db, key, waiter.type})) {
+        reporter_.report_later(waiter.permit_queue(key));
+      }
+    });
+  }
+  if (waiter.is_in_flight()) reporter_.report_later(waiter.permit_queue(waiter.asked));
+  for (const std::string& key : waiter.filled) reporter_.report_later(waiter.permit_queue(key));
+  // Pass this client's pending wake-ups on to the next client in the queue.
+  const NodeNumber self = runtime_.cluster()->number();
+  if (waiter.is_in_flight()) shared_.notifier().notify_key_ready(self, waiter.db, waiter.asked);
+  for (const std::string& key : waiter.filled)
+    shared_.notifier().notify_key_ready(self, waiter.db, key);
+}
+
+void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
+  if (reason == UnblockReason::ready) return reply.raw(waits_.at(id).reply);
+  Session& session = *connections_.clients().find(id);
+  const size_t size_before = reply.out().size();
+  if (reason == UnblockReason::isolated) {
+    reply.error(router_.cut_off_error(session));
+  } else {
+    write_unserved(reply, reason);
+  }
+  exec_.dispatcher().note_wait_ended(session, waits_.at(id).request, 0,
+                                     reply.out().size() - size_before);
+}
+
+// --- permits ------------------------------------------------------------------------------------
+
+void RemoteWaits::receive(const member::Notification& notification) {
+  if (notification.kind == member::Notification::Kind::turn_offer) {
+    if (const auto offer = decode_fields<PermitOffer>(notification.text))
+      reporter_.on_offer(*offer);
+    return;
+  }
+  const auto report = decode_fields<PermitReport>(notification.text);
+  if (report && raw(report->queue.database) < runtime_.layout().databases()) {
+    arbiter_.update(*report, PermitArbiter::Source::notification);
+  }
+}
+
+void RemoteWaits::flush() {
+  reporter_.send_reports();
+  arbiter_.send_offers();
+  update_listener();
+}
+
+// --- on the primary -----------------------------------------------------------------------------
+
+bool RemoteWaits::serves_in_place() const {
+  return runtime_.partitions() == 1 && shared_.is_led_here(DbIndex{0}) &&
+         !QUORIS_PLANTED("order: a new pop overtakes a blocked client");
+}
+
+// Only a command can tell whether a stream has something for a client.
+bool RemoteWaits::may_have_data(WaitKeyView key) const {
+  return key.type == store::Type::stream ||
+         exec_.waiting().is_filled({runtime_.database_of(key.name, key.db), key.name, key.type});
+}
+
+void RemoteWaits::mark_ready(WaitKeyView key) {
+  if (!waits_.index().next(key)) return;
+  exec_.waiting().mark_ready({.db = key.db, .name = std::string(key.name), .type = key.type});
+}
+
+void RemoteWaits::serve_key(const WaitKey& key) {
+  if (!serves_in_place()) return wake(key.db, key.name);
+  const WaitKeyView view{key.db, key.name, key.type};
+  std::set<QueueId> done;  // queues whose first client has found nothing, or has to wait
+  is_serving_ = true;
+  for (uint64_t after = 0; may_have_data(view);) {
+    const auto next = waits_.index().next(view, after);
+    if (!next) break;
+    after = next->ticket;
+    Waiter& waiter = waits_.at(next->session);
+    if (waiter.is_served() || done.contains(waiter.queue) ||
+        connections_.clients().find(next->session)->is_leaving()) {
+      continue;
+    }
+    waiter.note_filled(key.name);
+    waiter.retry();
+    if (waiter.is_served() || waiter.is_reader() || waiter.is_stalled) continue;
+    if (key.type != store::Type::stream) break;  // only streams have several queues
+    done.insert(waiter.queue);
+  }
+  is_serving_ = false;
+}
+
+void RemoteWaits::update_listener() {
+  const bool has_own = runtime_.partitions() == 1 && !waits_.all().empty();
+  exec_.set_remote_waiters(has_own || registrations_.size() + arbiter_.size() > 0 ? this : nullptr);
+}
+
+void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
+                                std::span<const std::string_view> keys) {
+  if (exec_.sequenced() != nullptr) return;
+  const size_t limit = wait_registrations_limit(runtime_.values());
+  const size_t memory_max = limit - std::min(limit, arbiter_.memory());
+  for (const std::string_view key : keys) registrations_.add(db, key, node, memory_max);
+  exec_.set_remote_waiters(this);
+}
+
+void RemoteWaits::age_registrations() {
+  pop_delay_ms_ /= 2;
+  if (QUORIS_PLANTED("age: abandoned waits stay registered")) return;
+  // A registration outlasts two polls, even if it was made just before this call.
+  const uint64_t ttl_seconds = 2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond;
+  registrations_.age(ttl_seconds);
+  arbiter_.age(ttl_seconds);
+  update_listener();
+}
+
+bool RemoteWaits::would_serve(DbIndex database, std::string_view key) const {
+  const WaitIndex::Queues& queues = waits_.index().queues();
+  const auto queue = queues.lower_bound(WaitKeyView{.db = database, .name = key});
+  return queue != queues.end() && queue->first.db == database && queue->first.name == key &&
+         serves_in_place();
+}
+
+void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
+  if (!runtime_.layout().holds_keys(db)) return;
+  if (QUORIS_PLANTED("server: a blocked client relies on polls")) return;
+  std::set<NodeNumber> nodes = registrations_.take(db, key);
+  update_listener();
+  const DbIndex database = runtime_.layout().number_of(db);
+  arbiter_.key_filled(database, key);
+  if (serves_in_place()) {
+    nodes.erase(runtime_.cluster()->number());
+    wake(database, key);
+  }
+  for (const NodeNumber node : nodes) {
+    if (arbiter_.awaits_offer(database, key, node)) {
+      note_interest(node, db, {&key, 1});
+    } else {
+      shared_.notifier().notify_key_ready(node, database, key);
+    }
+  }
+}
+
+// After SWAPDB, wakes all clients blocked in either database, so that they recheck their keys.
+void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
+  if (serves_in_place()) poll(false);
+  if (a == b) return;
+  for (const DbIndex db : {a, b}) {
+    for (const std::string& key : registrations_.keys_in(db)) key_filled(db, key);
+  }
+}
+
+}  // namespace quoris::server

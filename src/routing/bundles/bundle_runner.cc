@@ -1,0 +1,169 @@
+#include "routing/bundles/bundle_runner.h"
+
+#include <algorithm>
+#include <climits>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "cluster/member/busy_nodes.h"
+#include "cluster/member/contract/bundle.h"
+#include "cluster/member/member.h"
+#include "routing/shared_data.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+#include "store/collections/hash/hash_value.h"
+#include "store/collections/list/list_value.h"
+#include "store/large_value.h"
+
+namespace quoris::server {
+
+namespace {
+
+// The replies of a bundle may take a quarter of what the result table keeps of one request.
+constexpr uint64_t kBundleReplyShare = 256;  // of replication-buffer-limit
+constexpr uint64_t kBundleReplyBytesMax = uint64_t{256} << 10;
+
+bool may_return_data(const command::Command& command, std::span<const std::string_view> arguments) {
+  // Among the bundled writes that add data, only SET with the option GET returns any.
+  if (command.has(command::denyoom)) {
+    const auto is_get = [](std::string_view word) { return equals_ignoring_case(word, "GET"); };
+    return arguments.size() > 3 && std::ranges::any_of(arguments.subspan(3), is_get);
+  }
+  if (command.spec->name == "XCLAIM") return true;  // as in Redis, its key lacks the flag
+  const auto& keys = command.spec->keys;
+  return keys.empty() || (keys.front().flags & command::key_access) != 0;
+}
+
+// SETBIT can make its string far longer than its arguments. Returns 0 for any other command.
+size_t padded_length(const command::Command& command, std::span<const std::string_view> arguments) {
+  if (command.spec->name != "SETBIT") return 0;
+  return std::min<uint64_t>(parse_uint64(arguments[2]).value_or(0), UINT32_MAX) / CHAR_BIT;
+}
+
+size_t bytes_of_named_fields(const store::HashView& hash,
+                             std::span<const std::string_view> fields) {
+  size_t bytes = 0;
+  for (const std::string_view field : fields) {
+    if (const auto value = hash.find(field)) bytes += value->size();
+  }
+  return bytes;
+}
+
+// A fast command returns one element per argument at most, unless it pops with a count. Any other
+// may return the whole value. `repeats` counts the bundle's earlier such commands for this key.
+size_t estimate_reply(const command::Command& command, std::span<const std::string_view> arguments,
+                      const store::Entry& entry, size_t repeats) {
+  const bool returns_few =
+      command.has(command::fast) && (command.has(command::readonly) || arguments.size() == 2);
+  if (!returns_few || !entry.is_large() || entry.type() == store::Type::string) {
+    return entry.memory();
+  }
+  // Hashes and lists hold payloads, whose sizes can be far from their average.
+  if (entry.type() == store::Type::hash) {
+    return bytes_of_named_fields(store::HashView(entry), arguments.subspan(2));
+  }
+  if (entry.type() == store::Type::list) {
+    const store::ListView list(entry);
+    if (repeats >= list.size()) return 0;
+    return list.at(command.spec->name == "LPOP" ? repeats : list.size() - 1 - repeats).size();
+  }
+  return entry.memory() / std::max<size_t>(entry.large().size(), 1) * (arguments.size() - 1);
+}
+
+}  // namespace
+
+bool BundleRunner::parse(RemoteRequestReader& request, DbIndex db) {
+  const store::Keyspace& keyspace = storage_.store().db(db);
+  calls_.clear();
+  words_.clear();
+  request.skip_watched();
+  while (request.is_good() && !request.at_end()) {
+    Call call{.first_word = words_.size(), .words = request.number()};
+    for (size_t i = 0; i < call.words && request.is_good(); ++i) words_.push_back(request.word());
+    if (!request.is_good() || call.words < 2) return false;
+    const std::span<const std::string_view> arguments = arguments_of(call);
+    call.command = runtime_.commands().find_original_request(arguments);
+    if (call.command == nullptr || call.command->spec->handler == nullptr ||
+        !call.command->arity_fits(call.words)) {
+      return false;
+    }
+    call.key = {.argument = 1, .hash = keyspace.hashed(arguments[1]).hash};
+    keyspace.prefetch_bucket(call.key.hash);
+    calls_.push_back(call);
+  }
+  for (const Call& call : calls_) keyspace.prefetch_entry(call.key.hash);
+  return request.is_good();
+}
+
+// Single requests wait for room between their replies, and each has its own limit in the result
+// table.
+bool BundleRunner::has_large_replies(DbIndex db) const {
+  if (QUORIS_PLANTED("bundles: replies have no limit")) return false;
+  store::Keyspace& keyspace = storage_.store().db(db);
+  size_t bytes = 0;
+  size_t padded = 0;  // the longest string that an earlier command of the bundle may create
+  for (const Call& call : calls_) {
+    const std::span<const std::string_view> arguments = arguments_of(call);
+    padded = std::max(padded, padded_length(*call.command, arguments));
+    if (!may_return_data(*call.command, arguments)) continue;
+    bytes += padded;
+    const store::Entry* const entry = keyspace.find({.bytes = arguments[1], .hash = call.key.hash});
+    if (entry == nullptr) continue;
+    const auto is_same = [&call](const Call& other) {
+      return other.command == call.command && other.key.hash == call.key.hash;
+    };
+    const auto repeats =
+        entry->type() == store::Type::list ? std::count_if(calls_.data(), &call, is_same) : 0;
+    bytes += estimate_reply(*call.command, arguments, *entry, static_cast<size_t>(repeats));
+  }
+  const uint64_t share = runtime_.values().replication_buffer_limit / kBundleReplyShare;
+  return bytes > std::min(share, kBundleReplyBytesMax) || QUORIS_FAULT_POINT(kBundleExpansionPoint);
+}
+
+// Blocked clients are served between requests, and the next command must not get ahead of them.
+bool BundleRunner::overtakes_blocked_client(DbIndex database) const {
+  if (calls_.empty() || QUORIS_PLANTED("bundles: a command overtakes a blocked client"))
+    return false;
+  const RemoteWaits& waits = shared_.router().waits();
+  return std::any_of(calls_.begin(), calls_.end() - 1, [&](const Call& call) {
+    return may_unblock(*call.command) && waits.would_serve(database, arguments_of(call)[1]);
+  });
+}
+
+void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string& answer) {
+  if (!parse(request, caller.db) || has_large_replies(caller.db) ||
+      overtakes_blocked_client(request.database())) {
+    answer = member::kRedirectReply;
+    return;
+  }
+  store::Outbox& outbox = storage_.outbox();
+  MemoryLimit& memory = storage_.memory_limit();
+  ByteChain replies;
+  resp::ReplyWriter writer(replies, caller.protocol);
+  bool has_failed_write = false;
+  // There may be many evictions, so they get a change of their own.
+  static_cast<void>(memory.make_room());
+  const bool is_one_change = !QUORIS_PLANTED("bundles: each write is a change");
+  if (is_one_change) outbox.begin();
+  member::RunningRequest& running = runtime_.cluster()->busy().running();
+  for (const Call& call : calls_) {
+    ++running.command;
+    if (outbox.text() != nullptr) {
+      // Redis 7.0 drops a whole MULTI for one command that it lacks.
+      outbox.open_text().end_unit();
+      static_cast<void>(memory.make_room());
+      outbox.open_text().end_unit();
+    }
+    const uint64_t errors = writer.errors();
+    exec_.dispatcher().run_for(caller, *call.command, arguments_of(call), writer, call.key);
+    if (writer.errors() != errors && call.command->may_change_data()) has_failed_write = true;
+  }
+  running.command = 0;
+  if (is_one_change) outbox.end();
+  answer = has_failed_write ? member::kBundleErrorMark : member::kBundleMark;
+  replies.copy_to(answer);
+}
+
+}  // namespace quoris::server

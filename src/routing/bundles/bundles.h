@@ -1,0 +1,107 @@
+// Bundles: forwards the consecutive commands of a pipeline in one slot as one request.
+//
+// At most one bundle is *growing*. Its commands have their reply slots, but the coordinator doesn't
+// know them yet. Replies closes it like a segment: before another connection runs, before output is
+// sent, and before its connection opens another slot. docs/internals/requests.md, "Bundles".
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/member/contract/segment.h"
+#include "command/table.h"
+#include "routing/in_place/journal.h"
+#include "server/connection/replies.h"
+#include "server/exec/planned_key.h"
+
+namespace quoris::server {
+
+class Driver;
+class Exec;
+class SharedData;
+
+class Bundles final : private Replies::GrowingSlot {
+ public:
+  using Arguments = std::span<const std::string_view>;
+
+  struct Parts {
+    Runtime& runtime;
+    Storage& storage;
+    Connections& connections;
+    Exec& exec;
+    Driver& driver;
+    SharedData& shared;  // the constructor only stores it, so it may be built later
+  };
+
+  struct Stats {
+    uint64_t bundles = 0;
+    uint64_t commands = 0;
+    uint64_t expanded = 0;
+    uint64_t appended_reads = 0;
+  };
+
+  explicit Bundles(const Parts& parts);
+
+  // Begins a bundle with a command that is to be forwarded, if the next buffered command can join
+  // it. Otherwise does nothing and returns false.
+  [[nodiscard]] bool begin(Session& session, const command::Command& command, Arguments arguments,
+                           PlannedKey key);
+
+  // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
+  // bundle. Must be called first for each command of a session that has open slots.
+  [[nodiscard]] bool continues(const command::Command* command) {
+    return is_growing() && keeps_growing(command);
+  }
+
+  [[nodiscard]] bool is_growing() const { return session_ != nullptr; }
+
+  // Adds the command to the growing bundle. Otherwise sends that bundle, and returns false.
+  // REQUIRES: is_growing().
+  [[nodiscard]] bool append(const command::Command& command, Arguments arguments, PlannedKey key);
+
+  [[nodiscard]] const Stats& stats() const { return stats_; }
+
+ private:
+  struct Sent;
+  // Shared by the callbacks of the request, or of its commands after an expansion.
+  using SentPtr = std::shared_ptr<Sent>;
+
+  [[nodiscard]] bool is_suitable(const Session& session, PartitionIndex partition) const;
+  [[nodiscard]] bool is_suitable(const command::Command& command) const;
+  [[nodiscard]] bool has_suitable_successor(Session& session, Slot slot) const;
+  [[nodiscard]] bool ends_bundle(const Session& session, const command::Command& command) const;
+  // Returns true if the command, sent by itself, would not wait for the session's earlier work.
+  [[nodiscard]] bool may_start(const Session& session, const command::Command& command);
+  [[nodiscard]] bool is_sharded() const;
+  [[nodiscard]] bool keeps_growing(const command::Command* command);
+  void add(const command::Command& command, Arguments arguments);
+
+  void on_close() override;
+  void on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer);
+  [[nodiscard]] std::vector<member::SegmentEntry> expand(const SentPtr& bundle);
+  [[nodiscard]] member::Ended callback_of(const SentPtr& bundle, size_t index);
+  void end_command(Sent& bundle, size_t index, member::Outcome outcome, std::string&& reply);
+
+  Parts parts_;
+  Replies& replies_;
+  Stats stats_;
+
+  // --- the growing bundle
+  Session* session_ = nullptr;
+  SegmentJournal journal_;
+  PartitionIndex partition_{0};
+  Slot key_slot_ = PlannedKey::kUnknownSlot;       // known only in a sharded cluster
+  std::bitset<raw(WriteRank::message)> admitted_;  // the ranks for which may_start() holds
+  SlotId first_slot_;
+  size_t commands_max_ = 0;
+  uint64_t began_ns_ = 0;
+  uint64_t last_command_ = 0;  // as Session::next_command() numbers it
+};
+
+}  // namespace quoris::server

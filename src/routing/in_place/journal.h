@@ -1,0 +1,95 @@
+// SegmentJournal: what is needed to turn the commands of a segment or a bundle into separate
+// requests again. Pure.
+//
+// It holds encoded requests, not the client's input, so no state of the connection is ever rewound.
+// That state can't change within a segment, so the requests' header is stored once. A journal is
+// reused, and then allocates nothing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/byte_chain.h"
+#include "routing/plan.h"
+#include "routing/remote_request.h"
+
+namespace quoris::server {
+
+class Session;
+
+// Returns true if all replies of the session are sent, and no message has to come between them.
+[[nodiscard]] bool may_have_segments(const Session& session);
+
+[[nodiscard]] bool may_be_segment_entry(const command::Command& command);
+
+class SegmentJournal {
+ public:
+  // More would save little, and overshoot the limits that admission has checked further.
+  static constexpr size_t kCommandsMax = 64;
+  static constexpr size_t kBytesMax = size_t{64} << 10;
+
+  struct Entry {
+    uint64_t before = 0;  // the partition's change count before the command, and after it
+    uint64_t after = 0;
+    // The command's reply within the segment's. The bytes in between, such as +QUEUED, are fixed.
+    size_t reply_begin = 0;
+    size_t reply_end = 0;
+    uint32_t content_end = 0;  // set by the journal
+    Level write = Level::quorum;
+    WriteRank rank = WriteRank::none;
+    WriteRank lower_rank = WriteRank::none;
+    bool is_read = false;
+    bool is_exec = false;
+    bool may_retry = true;
+  };
+
+  // The replies of a segment, divided in front of the first -UNCERTAIN.
+  struct Assembled {
+    ByteChain certain;
+    std::string rest;
+  };
+
+  // Empties the journal.
+  void restart(const Session& session, PartitionIndex partition);
+  // Adds a command, or for an EXEC the session's transaction.
+  void add(const Entry& entry, Session& session, std::span<const std::string_view> arguments);
+
+  [[nodiscard]] std::span<const Entry> entries() const { return entries_; }
+
+  [[nodiscard]] PartitionIndex partition() const { return partition_; }
+
+  [[nodiscard]] const Consistency& levels() const { return levels_; }
+
+  [[nodiscard]] uint32_t writes() const { return writes_; }
+
+  [[nodiscard]] size_t bytes() const { return content_.bytes().size(); }
+
+  [[nodiscard]] size_t memory() const {
+    return content_.bytes().capacity() + entries_.capacity() * sizeof(Entry);
+  }
+
+  // Returns a command without content that stands for all entries in the connection's order.
+  [[nodiscard]] member::Command summary() const;
+  // Returns one request with all entries. REQUIRES: none is an EXEC.
+  [[nodiscard]] member::Command bundle() const;
+  [[nodiscard]] member::Command command_at(size_t index) const;
+
+  // Replaces the replies in `original` by the entries' responses. An empty one keeps the original.
+  [[nodiscard]] Assembled assemble(ByteChain&& original, Responses responses) const;
+
+ private:
+  RemoteRequestWriter content_;  // the header, and the rest of each entry's request
+  std::vector<Entry> entries_;
+  size_t header_bytes_ = 0;
+  uint64_t connection_ = 0;
+  uint32_t writes_ = 0;
+  PartitionIndex partition_{0};
+  Consistency levels_;
+  bool is_strict_ = false;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,333 @@
+#include "routing/in_place/runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "access/user.h"
+#include "base/fault_point.h"
+#include "base/large_bytes.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "routing/command_order.h"
+#include "routing/driver.h"
+#include "routing/shared_data.h"
+#include "routing/slot_checks.h"
+#include "routing/tracing/tracer.h"
+#include "routing/transaction_plans.h"
+#include "routing/unconfirmed_writes.h"
+#include "server/connection/session.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+// No command runs in place behind an ordinary request, so a client that never stops sending would
+// never run in place again. After this many such commands it waits once for all its replies.
+constexpr uint16_t kDetoursMax = 256;
+// A bundle may have been that request, so this many further commands are not bundled.
+constexpr uint64_t kUnbundledAfterDetours = 16'384;
+
+// As a request, a large command runs after its query buffer was freed, and can wait for room.
+bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
+  return total_length(arguments) > kLargeItemBytes;
+}
+
+// For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
+bool may_be_single_entry(const command::Command& command) {
+  return may_be_segment_entry(command) ||
+         (command.has(command::readonly) && command.spec->split != command::Split::none);
+}
+
+bool has_only_segment_entries(const Transaction& transaction) {
+  return std::ranges::all_of(transaction.queue, [](const QueuedCommand& queued) {
+    return may_be_segment_entry(*queued.command);
+  });
+}
+
+// Returns true if the command is an entry, or has a fixed reply and changes only the MULTI queue.
+bool may_follow_segment(Session& session, const command::Command& command) {
+  if (may_be_single_entry(command)) return true;
+  if (!session.in_multi()) return command.spec->name == "MULTI";
+  return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
+}
+
+}  // namespace
+
+InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
+    : parts_(parts),
+      request_of_(std::move(request_of)),
+      segments_(parts.replies, parts.driver, parts.shared) {}
+
+// --- which commands -----------------------------------------------------------------------------
+
+bool InPlaceRunner::keeps_growing(Session& session, const command::Command* command) {
+  if (command != nullptr && may_follow_segment(session, *command) &&
+      (std::exchange(is_order_checked_, true) ||
+       parts_.driver.may_start(session, member::Work::command))) {
+    return true;
+  }
+  segments_.close();
+  return false;
+}
+
+bool InPlaceRunner::accepts(const Call& call) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
+  const PartitionIndex partition = segments_.partition();
+  const bool is_in_partition =
+      (has_one_key(command) && command.first_key == static_cast<int>(call.key.argument))
+          ? raw(call.key.db) == raw(partition)
+          : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
+  const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
+  if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
+      may_block(command, call.arguments)) {
+    segments_.close();
+    return false;
+  }
+  return true;
+}
+
+bool InPlaceRunner::append(const Call& call) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
+  const member::OrderedWork work{
+      .partition = segments_.partition(),
+      .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
+  const auto run = admit_next(session, work, write_level(session.consistency));
+  if (!run) return false;
+  run_entry(call, work, *run);
+  if (command.has(command::readonly)) ++appended_reads_;
+  return true;
+}
+
+bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint64_t script,
+                        resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  segments_.close();
+  if (is_too_large_in_place(call.arguments) && !Scripts::is_debugged(session, call.command)) {
+    return false;
+  }
+  if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
+  const bool is_entry = may_have_segments(session) && may_be_single_entry(call.command);
+  const auto run = admit(session, work, write_level(session.consistency));
+  if (!run) return false;
+  return parts_.shared.tracer().run_in_place(work.partition, [&] {
+    if (!is_entry) return run_alone(call, work, *run, script, reply.out());
+    run_entry(call, work, *run);
+    return true;
+  });
+}
+
+bool InPlaceRunner::may_run_queue(Session& session) const {
+  const Transaction& transaction = *session.transaction();
+  Runtime& runtime = parts_.runtime;
+  if (!may_have_segments(session) || !has_only_segment_entries(transaction) ||
+      transaction.bytes > kLargeItemBytes || !runtime.gate().allows(GateAction::exec_in_place) ||
+      !runtime.cluster()->map().is_founded()) {
+    return false;
+  }
+  const auto is_elsewhere = [&](const WatchedKey& key) { return key.db != session.db; };
+  if (session.is_watching() &&
+      (session.watched().memory() > kLargeItemBytes || session.watched().any_of(is_elsewhere))) {
+    return false;
+  }
+  if (session.bound_by == nullptr) return true;
+  // The user's rules may have changed since the commands were queued.
+  bool is_allowed = true;
+  transaction.for_each([&](const command::Command& command, Arguments arguments) {
+    is_allowed = is_allowed && session.bound_by->check(command, arguments).is_allowed();
+  });
+  return is_allowed;
+}
+
+bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
+  Session& session = call.session;
+  const bool may_run = may_run_queue(session);
+  if (segments_.is_growing() && (!may_run || partition != segments_.partition())) segments_.close();
+  if (!may_run) return false;
+  const Transaction& transaction = *session.transaction();
+  const bool is_write = has_data_command(transaction, true);
+  const member::OrderedWork work{
+      .partition = partition,
+      .order = {.rank = is_write ? rank_of_queue(session) : WriteRank::none,
+                .lower_rank = lowest_rank_of(session, transaction),
+                .is_strict = session.strict_order}};
+  const Level write = exec_write_level(session.consistency, transaction);
+  const auto run =
+      segments_.is_growing() ? admit_next(session, work, write) : admit(session, work, write);
+  if (!run) return false;
+  parts_.shared.tracer().run_in_place(partition, [&] {
+    run_entry(call, work, *run);
+    return true;
+  });
+  session.end_transaction();
+  session.unwatch();
+  parts_.driver.record_exec(session);
+  return true;
+}
+
+// --- admission ----------------------------------------------------------------------------------
+
+std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
+                                                     const member::OrderedWork& work, Level write) {
+  // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
+  // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
+  if (parts_.storage.outbox().is_open() || session.policy.has_fixed_routes) return std::nullopt;
+  member::Requests& requests = parts_.replication.requests();
+  const Level read = session.consistency.read;
+  const auto run =
+      requests.begin_run(work, raw(session.id()), read, write, work.order.rank == WriteRank::none);
+  if (run) {
+    session.detours = 0;
+  } else if (read != Level::all && requests.is_behind_request(work.partition, raw(session.id())) &&
+             ++session.detours >= kDetoursMax) {
+    QUORIS_REACHED("server: a connection waits in order to run in place again");
+    session.detours = 0;
+    if (parts_.storage.outbox().text() != nullptr && parts_.runtime.partitions() == 1)
+      session.bundles_from = session.next_command() + kUnbundledAfterDetours;
+    parts_.replies.hold(session);
+  }
+  return run;
+}
+
+// `work` names no slot, so its admission holds for all keys of the partition.
+std::optional<member::LocalRun> InPlaceRunner::admit_next(Session& session,
+                                                          const member::OrderedWork& work,
+                                                          Level write) {
+  const WriteRank rank = work.order.rank;
+  const bool is_usual =
+      write == write_level(session.consistency) && work.order.lowest_rank() == rank;
+  std::optional<member::LocalRun> run;
+  if (is_usual && admitted_[raw(rank)]) [[likely]] {
+    run = parts_.replication.requests().continue_run(work.partition, session.consistency.read,
+                                                     write, rank == WriteRank::none);
+  } else if (!parts_.replication.is_cut_off()) {
+    run = admit(session, work, write);
+    if (is_usual) admitted_[raw(rank)] = true;
+  }
+  if (!run) segments_.close();
+  return run;
+}
+
+// --- running ------------------------------------------------------------------------------------
+
+void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChain& out) {
+  Session& session = call.session;
+  LocalCaller caller(session, parts_.replication.keyspace(partition, session.db));
+  resp::ReplyWriter writer(out, session.protocol);
+  Dispatcher& dispatcher = parts_.exec.dispatcher();
+  if (!call.command.has(command::runs_queue)) {
+    return dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
+  }
+  caller.consistency.write = exec_write_level(session.consistency, *session.transaction());
+  WatchedKeys watched;
+  if (session.is_watching()) {
+    session.watched().for_each(
+        [&](const WatchedKey& key) { watched.add(caller.db, key.hashed(), key.version); });
+  }
+  dispatcher.run_for(caller, *session.transaction(), watched, writer);
+}
+
+void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
+                              const member::LocalRun& run) {
+  Session& session = call.session;
+  ByteChain& out = session.out();
+  const bool is_appended = segments_.is_growing();
+  // A reply that will most likely stay in the output is written straight to it. But the command may
+  // also cause an invalidation that is redirected to this session, which a retry must not replace.
+  const bool stays = is_appended || (run.is_read && run.read != Level::quorum);
+  const bool is_apart = !stays || parts_.exec.tracking().is_on();
+  const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
+  size_t begin = out.size();
+  ByteChain apart;
+  execute(call, work.partition, is_apart ? apart : out);
+  record_local_write(parts_.runtime, session, work.partition, run);
+  if (!is_appended && settle_now(session, work.partition, run, began_ns)) {
+    if (is_apart) out.splice(std::move(apart));
+    return;
+  }
+  const member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
+  const bool is_first = !is_appended || !segments_.fits(result);
+  if (is_first) {
+    if (!is_apart) apart = out.take_behind(begin);
+    begin_segment(call, work, began_ns);
+  }
+  if (is_first || is_apart) {
+    begin = out.size();
+    out.splice(std::move(apart));
+  }
+  segments_.add({.before = run.before,
+                 .after = result.count,
+                 .reply_begin = begin,
+                 .reply_end = out.size(),
+                 .write = run.write,
+                 .rank = work.order.rank,
+                 .lower_rank = work.order.lower_rank,
+                 .is_read = run.is_read,
+                 .is_exec = call.command.has(command::runs_queue),
+                 .may_retry = !has_blocked(began_ns)},
+                result, call.arguments);
+}
+
+void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& work,
+                                  uint64_t began_ns) {
+  Session& session = call.session;
+  const bool is_exec = call.command.has(command::runs_queue);
+  segments_.close();
+  is_order_checked_ = session.open_slots() == 0;
+  admitted_.reset();
+  admitted_[raw(work.order.rank)] = !is_exec && !work.order.slot;
+  if (!is_exec) return segments_.begin(session, work.partition, began_ns);
+  ByteChain queued = take_queue_replies(session);
+  segments_.begin(session, work.partition, began_ns);
+  session.out().splice(std::move(queued));
+}
+
+bool InPlaceRunner::run_alone(const Call& call, const member::OrderedWork& work,
+                              const member::LocalRun& run, uint64_t script, ByteChain& out) {
+  Session& session = call.session;
+  LocalCaller caller(session, parts_.replication.keyspace(work.partition, session.db));
+  caller.may_redirect = script != 0;
+  const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
+  ByteChain reply;
+  resp::ReplyWriter writer(reply, session.protocol);
+  parts_.exec.dispatcher().run_for(caller, call.command, call.arguments, writer, call.key);
+  if (caller.is_redirected) [[unlikely]] {
+    parts_.replication.requests().note_redirected(script);
+    return false;
+  }
+  record_local_write(parts_.runtime, session, work.partition, run);
+  if (settle_now(session, work.partition, run, began_ns)) {
+    out.splice(std::move(reply));
+    return true;
+  }
+  const bool may_retry = !has_blocked(began_ns) && !Scripts::is_debugged(caller, call.command);
+  Request retry = may_retry ? request_of_(call, work)
+                            : Request::of(session.consistency, work.partition, run.is_read, "");
+  retry.command.order = work.order;
+  parts_.driver.settle(session, std::move(retry), run, std::move(reply), began_ns);
+  return true;
+}
+
+bool InPlaceRunner::settle_now(const Session& session, PartitionIndex partition,
+                               const member::LocalRun& run, uint64_t began_ns) {
+  const uint64_t ended_ns = parts_.exec.dispatcher().clock_ns();
+  if (!parts_.replication.requests().is_settled(partition, run, ended_ns / kNsPerUs)) return false;
+  parts_.driver.count(asked_at(session.consistency, !run.is_read), member::Outcome::done,
+                      ended_ns - began_ns);
+  return true;
+}
+
+// A command that ran past busy-reply-threshold is not retried: it would block the next primary too.
+bool InPlaceRunner::has_blocked(uint64_t began_ns) const {
+  const auto threshold_ms = static_cast<uint64_t>(parts_.runtime.values().busy_reply_threshold_ms);
+  return threshold_ms > 0 &&
+         (parts_.exec.dispatcher().clock_ns() - began_ns) / kNsPerMs >= threshold_ms;
+}
+
+}  // namespace quoris::server

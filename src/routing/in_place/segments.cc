@@ -1,0 +1,149 @@
+#include "routing/in_place/segments.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/fault_point.h"
+#include "routing/driver.h"
+#include "routing/shared_data.h"
+#include "routing/tracing/tracer.h"
+#include "server/connection/session.h"
+
+namespace quoris::server {
+
+namespace {
+
+// The memory of ended segments that is kept for reuse.
+constexpr size_t kSpareSegmentBytesMax = size_t{512} << 10;
+
+}  // namespace
+
+// --- growing ------------------------------------------------------------------------------------
+
+void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_ns) {
+  QUORIS_ASSERT(!is_growing());
+  if (spare_.empty()) {
+    open_.emplace_back(*this);
+  } else {
+    spare_bytes_ -= spare_.front().memory();
+    open_.splice(open_.end(), spare_, spare_.begin());
+  }
+  commands_max_ = std::min(SegmentJournal::kCommandsMax, shared_.backpressure().room_for(session));
+  session_ = &session;
+  Open& segment = open_.back();
+  segment.position = std::prev(open_.end());
+  segment.journal.restart(session, partition);
+  segment.slot = replies_.open_growing_slot(session, *this);
+  segment.began_ns = began_ns;
+  segment.trace = shared_.tracer().hold();
+}
+
+void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& result,
+                   std::span<const std::string_view> arguments) {
+  SegmentJournal& journal = open_.back().journal;
+  if (journal.entries().empty()) {
+    result_ = result;
+  } else {
+    result_.add(result);
+  }
+  journal.add(entry, *session_, arguments);
+  last_command_ = session_->next_command();
+  if (journal.entries().size() >= commands_max_ ||
+      journal.bytes() + result_.change_bytes + entry.reply_end >= SegmentJournal::kBytesMax) {
+    close();
+  }
+}
+
+void Segments::on_close() {
+  Session& session = *std::exchange(session_, nullptr);
+  Open& segment = open_.back();
+  const SegmentJournal& journal = segment.journal;
+  Backpressure& backpressure = shared_.backpressure();
+  ++stats_.segments;
+  stats_.commands += segment.size();
+  segment.group = driver_.reply_groups().join(session, segment.slot, backpressure.open_requests(),
+                                              segment.began_ns, &session.out(), last_command_);
+  replies_.put_output(session, segment.slot, segment.size());
+  segment.cost = backpressure.open_segment(session, segment.size(), journal.bytes());
+  driver_.begin_writes(session, journal.writes());
+  shared_.replication().requests().settle_segment(
+      journal.summary(), segment, result_,
+      [this, &segment](member::Outcome /*done*/, std::string&& /*empty*/) { on_done(segment); });
+}
+
+// --- success ------------------------------------------------------------------------------------
+
+void Segments::on_done(Open& segment) {
+  driver_.end_all(segment.slot.session, segment.journal, segment.began_ns);
+  driver_.reply_groups().fill(segment.group, segment.slot, {});
+  recycle(segment);
+}
+
+void Segments::recycle(Open& segment) {
+  if (segment.trace != 0) [[unlikely]]
+    shared_.tracer().release(segment.trace);
+  shared_.backpressure().close_request(segment.cost, segment.size());
+  if (spare_bytes_ + segment.memory() > kSpareSegmentBytesMax ||
+      segment.memory() > SegmentJournal::kBytesMax) {
+    open_.erase(segment.position);
+    return;
+  }
+  spare_bytes_ += segment.memory();
+  spare_.splice(spare_.begin(), open_, segment.position);
+}
+
+// --- expansion ----------------------------------------------------------------------------------
+
+std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
+  struct Expansion {
+    std::vector<Response> responses;
+    size_t missing;
+  };
+
+  ++stats_.expanded;
+  const SegmentJournal& journal = segment.journal;
+  if (journal.writes() > 0 && journal.writes() < segment.size()) {
+    QUORIS_REACHED("server: a segment of reads and writes expands");
+  }
+  // Shared by the callbacks of all entries.
+  const auto expansion =
+      std::make_shared<Expansion>(Expansion{std::vector<Response>(segment.size()), segment.size()});
+  std::vector<member::SegmentEntry> entries;
+  for (const SegmentJournal::Entry& entry : journal.entries()) {
+    if (entry.is_exec) QUORIS_REACHED("server: a segment with an EXEC expands");
+    const size_t index = entries.size();
+    const auto ended = [this, &segment, expansion, index](member::Outcome outcome,
+                                                          std::string&& reply) {
+      expansion->responses[index] = {.outcome = outcome, .reply = std::move(reply)};
+      on_entry_ended(segment, index, expansion->responses[index]);
+      if (--expansion->missing == 0) on_all_ended(segment, expansion->responses);
+    };
+    entries.push_back({.command = journal.command_at(index),
+                       .ended = ended,
+                       .before = entry.before,
+                       .after = entry.after});
+  }
+  return entries;
+}
+
+void Segments::on_entry_ended(const Open& segment, size_t index, Response& response) {
+  const SegmentJournal::Entry& entry = segment.journal.entries()[index];
+  driver_.end_one(segment.slot.session, asked_at(segment.journal.levels(), !entry.is_read),
+                  segment.began_ns, response);
+}
+
+void Segments::on_all_ended(Open& segment, Responses responses) {
+  ByteChain original = replies_.retract(segment.slot);
+  SegmentJournal::Assembled replies;
+  // A connection that was closed has lost its output.
+  if (!original.empty()) replies = segment.journal.assemble(std::move(original), responses);
+  replies_.put(segment.slot, std::move(replies.certain));
+  driver_.reply_groups().fill(segment.group, segment.slot, std::move(replies.rest));
+  recycle(segment);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,202 @@
+// Router: takes a client's command to its data.
+//
+// It refuses what the cluster can't serve, lets choose_route() (route.h) decide, and runs the
+// command on that route. Later commands of the connection go on meanwhile, as far as the
+// coordinator's order table allows.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "routing/blocking/remote_waits.h"
+#include "routing/bundles/bundles.h"
+#include "routing/driver.h"
+#include "routing/hinted_handoff.h"
+#include "routing/in_place/runner.h"
+#include "routing/replica_reader.h"
+#include "routing/route.h"
+#include "routing/scatter_plans.h"
+#include "server/exec/command_router.h"
+
+namespace quoris::server {
+
+class Router final : public CommandRouter {
+ public:
+  using Arguments = std::span<const std::string_view>;
+
+  Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
+         SharedData& shared, member::Replication& replication);
+
+  [[nodiscard]] Routed route(Session& session, const command::Command& command, Arguments arguments,
+                             PlannedKey key, resp::ReplyWriter& reply) override;
+  [[nodiscard]] bool lies_apart(const Session& session, const command::Command& command,
+                                Arguments arguments) const override;
+  [[nodiscard]] bool lacks_memory_for(const Session& session, const command::Command& command,
+                                      Arguments arguments) override;
+
+  [[nodiscard]] bool holds_back(Session& session, const command::Command* command) override;
+
+  void look_ahead(Session& session, Arguments arguments) override;
+
+  void cover_input(Session& session) override { reader_.cover_input(session); }
+
+  [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
+  void finish_prefetching() override;
+
+  // Forwards DEBUG OBJECT to the key's primary.
+  void debug_object(Session& session, std::string_view key);
+
+  // Returns the error for a client of a node that is cut off from the majority.
+  [[nodiscard]] std::string_view cut_off_error(const Session& session) const;
+
+  [[nodiscard]] uint32_t partitions() const;
+
+  [[nodiscard]] Driver& driver() { return driver_; }
+
+  [[nodiscard]] const Driver& driver() const { return driver_; }
+
+  [[nodiscard]] bool has_work() const {
+    return driver_.has_work() || reader_.has_work() || waits_.has_work();
+  }
+
+  [[nodiscard]] RemoteWaits& waits() { return waits_; }
+
+  [[nodiscard]] ReplicaReader& reader() { return reader_; }
+
+  // Counts the reads of this node's clients that went to their primaries as requests.
+  [[nodiscard]] uint64_t primary_reads() const {
+    return primary_reads_ + in_place_.appended_reads() + bundles_.stats().appended_reads;
+  }
+
+  [[nodiscard]] const Bundles& bundles() const { return bundles_; }
+
+  [[nodiscard]] const Segments& segments() const { return in_place_.segments(); }
+
+ private:
+  class Probe;
+  using Call = InPlaceRunner::Call;
+
+  struct Choice {
+    ConnectionPolicy policy = {};
+    KeyPlacement placement = {};
+    Route route = Route::primary;
+  };
+
+  // --- the steps of route()
+  // Adds the command to the growing segment or bundle. Returns false if it has to be routed.
+  [[nodiscard]] bool append(const Call& call);
+  // Returns true if the command is not to run. It has got its error, unless nobody would read that.
+  [[nodiscard]] bool refuse(const Call& call, resp::ReplyWriter& reply);
+  [[nodiscard]] Choice choose(const Call& call, const RouteProbe& probe);
+  // Returns the route of a command that neither a hint nor a local read may serve.
+  [[nodiscard]] Route expected_route(const Call& call);
+  // Returns the route that the command has taken, which differs only if it can't run in place.
+  [[nodiscard]] Route run(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns false if the search command takes its route like any other command.
+  [[nodiscard]] bool run_search(Route route, const Call& call, resp::ReplyWriter& reply);
+
+  // --- the same for EXEC (router_exec.cc)
+  [[nodiscard]] KeyPlacement place_queue(Session& session, const command::Command& command);
+  // Returns false if the transaction has got an error instead.
+  [[nodiscard]] bool run_queue(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns true for a query, or an EXEC of queries alone. Lanes don't order their batched reads.
+  [[nodiscard]] static bool begins_queries(Session& session, const command::Command* command);
+
+  // Routes a command that is no data command.
+  [[nodiscard]] Routed route_other(Session& session, const command::Command& command,
+                                   Arguments arguments, resp::ReplyWriter& reply);
+  [[nodiscard]] Routed route_exec(Session& session, const command::Command& command,
+                                  resp::ReplyWriter& reply);
+  [[nodiscard]] Routed route_message(Session& session, const command::Command& command,
+                                     Arguments arguments);
+  // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
+  [[nodiscard]] bool may_hold_message(const Session& session) const;
+  // Runs or sends the command as one request, and returns the route that it has taken.
+  [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
+                                 const command::Command& command, Arguments arguments,
+                                 PlannedKey key, resp::ReplyWriter& reply);
+  void block(Session& session, PartitionIndex partition, const command::Command& command,
+             Arguments arguments);
+  void trace_route(Route route);
+  void write_error(Route route, const KeyPlacement& placement, const Session& session,
+                   const command::Command& command, resp::ReplyWriter& reply);
+  // Updates the statistics, client-side caching and the trace.
+  void note_route(Route route, Session& session, const command::Command& command,
+                  Arguments arguments);
+  [[nodiscard]] ConnectionPolicy policy_of(const Session& session,
+                                           const command::Command& command) const;
+  [[nodiscard]] KeyPlacement placement_of(Session& session, const ConnectionPolicy& policy,
+                                          const command::Command& command, Arguments arguments,
+                                          PlannedKey key);
+  // Returns true if the split read is one of many that alternate with other commands.
+  [[nodiscard]] bool is_interleaved(Session& session, KeySpread spread, Arguments keys);
+  void scatter(Route route, Session& session, const command::Command& command, Arguments arguments);
+  [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
+  [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,
+                                                 const command::Command& command,
+                                                 Arguments arguments, PlannedKey key) const;
+  // Returns true if the session's commands may use the sequencer. Otherwise they get -CROSSSLOT.
+  [[nodiscard]] bool has_transactions(const Session& session) const;
+
+  // Returns true if a command or EXEC of the REPLICAOF link goes to the sequencer, although it
+  // could be split or sent to one primary. REQUIRES: the session has fixed routes.
+  [[nodiscard]] bool is_sequenced_for_link(const Session& session, const command::Command& command,
+                                           Arguments arguments) const;
+  [[nodiscard]] bool is_exec_sequenced_for_link(Session& session) const;
+
+  [[nodiscard]] PartitionIndex sequencer() const { return member::sequencer_of(partitions()); }
+
+  // Returns script_id() if the command's primary may redirect it, and otherwise 0.
+  [[nodiscard]] uint64_t redirectable_script(const Session& session,
+                                             const command::Command& command,
+                                             Arguments arguments) const;
+  // Writes an error and returns true if this node has heard no majority for so long that the
+  // request could only time out, or be rolled back later.
+  [[nodiscard]] bool refuse_if_cut_off(const Session& session, bool is_write,
+                                       resp::ReplyWriter& reply);
+  // Writes an error and returns true if the cluster can't serve this database now.
+  [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
+  // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
+  [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
+                                 resp::ReplyWriter& reply) const;
+  // Returns true if this node serves the read of a READONLY connection instead of redirecting it.
+  [[nodiscard]] bool is_replica_read(const Session& session, const command::Command& command,
+                                     PartitionIndex partition) const;
+  // Returns the client address of the partition's primary or its proxy, if that is another node.
+  [[nodiscard]] std::optional<std::string> remote_primary(const Session& session,
+                                                          PartitionIndex partition) const;
+  // Runs the command on this node if it can run at once. Otherwise does nothing and returns false.
+  [[nodiscard]] bool run_in_place(Session& session, const member::OrderedWork& work,
+                                  const command::Command& command, Arguments arguments,
+                                  PlannedKey key, resp::ReplyWriter& reply);
+  void forward(Session& session, const member::OrderedWork& work, const command::Command& command,
+               Arguments arguments, PlannedKey planned);
+  // Returns true if replicas may answer the read when the primary doesn't. Ignores pending hints.
+  [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
+  [[nodiscard]] Request request_of(const Session& session, const member::OrderedWork& work,
+                                   const command::Command& command, Arguments arguments) const;
+
+  Runtime& runtime_;
+  Storage& storage_;
+  Connections& connections_;
+  Exec& exec_;
+  member::Replication& replication_;
+  SharedData& shared_;
+  std::vector<PartitionIndex> prefetched_;
+  Driver driver_;
+  Bundles bundles_;
+  RemoteWaits waits_;
+  HintedHandoff hinted_handoff_;
+  ReplicaReader reader_;
+  InPlaceRunner in_place_;
+  uint64_t primary_reads_ = 0;
+};
+
+}  // namespace quoris::server

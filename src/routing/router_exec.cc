@@ -1,0 +1,117 @@
+// The Router's steps for EXEC, which takes its whole queue along one route.
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "cluster/member/replication.h"
+#include "routing/command_order.h"
+#include "routing/remote_request.h"
+#include "routing/router.h"
+#include "routing/search/search_service.h"
+#include "routing/shared_data.h"
+#include "routing/slot_checks.h"
+#include "routing/tracing/tracer.h"
+#include "routing/transaction_plans.h"
+#include "server/connection/connections.h"
+#include "server/connection/session.h"
+#include "server/exec/exec.h"
+#include "server/exec/search/search_commands.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+Routed Router::route_exec(Session& session, const command::Command& command,
+                          resp::ReplyWriter& reply) {
+  if (!session.in_multi()) return Routed::here;
+  const Transaction& transaction = *session.transaction();
+  if (exec_.tracking().is_on()) [[unlikely]] {
+    transaction.for_each([&](const command::Command& queued, Arguments arguments) {
+      exec_.tracking().note_sent(session, queued, arguments);
+    });
+  }
+  // An aborted transaction, or one without data commands or WATCH, needs no primary: run it here.
+  if (transaction.broken || transaction.outdated) return Routed::here;
+  if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
+  if (!refuse_database(highest_database(runtime_, session), reply)) {
+    Choice choice{.policy = policy_of(session, command),
+                  .placement = place_queue(session, command)};
+    choice.route = choose_route(command, choice.policy, choice.placement);
+    if (run_queue(choice, {.session = session, .command = command}, reply)) return Routed::away;
+  }
+  session.end_transaction();
+  session.unwatch();
+  return Routed::away;
+}
+
+KeyPlacement Router::place_queue(Session& session, const command::Command& command) {
+  KeyPlacement placement{.spread = KeySpread::several_slots,
+                         .is_cut_off = replication_.is_cut_off()};
+  placement.has_writes = placement.is_cut_off && has_data_command(*session.transaction(), true);
+  if (partitions() > 1 && begins_queries(session, &command) &&
+      shared_.search_service().may_start_queue(session)) {
+    placement.spread = KeySpread::indexed;
+    return placement;
+  }
+  const std::optional<PartitionIndex> partition =
+      transaction_partition(runtime_.key_layout(), session, partitions());
+  if (!partition || (is_limited_before_split(runtime_, session) &&
+                     !transaction_partition(runtime_.key_layout(), session, topology::kSlots))) {
+    return placement;
+  }
+  placement.spread = KeySpread::one_slot;
+  placement.partition = *partition;
+  placement.is_primary = replication_.requests().is_primary(*partition);
+  placement.is_sequenced = session.link != nullptr && is_exec_sequenced_for_link(session);
+  return placement;
+}
+
+bool Router::run_queue(const Choice& choice, const Call& call, resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  const Route route = choice.route;
+  if (route >= Route::cut_off) {
+    write_error(route, choice.placement, session, call.command, reply);
+    return false;
+  }
+  if (route == Route::split) {
+    shared_.search_service().start_queue(session);
+    trace_route(route);
+    return true;
+  }
+  if (route == Route::in_place && in_place_.run_exec(call, choice.placement.partition)) {
+    trace_route(route);
+    return true;
+  }
+  const bool is_sequenced = route == Route::sequencer;
+  trace_route(is_sequenced ? route : Route::primary);
+  const bool may_redirect =
+      !is_sequenced && choice.policy.has_transactions && !choice.policy.has_fixed_routes;
+  const PartitionIndex partition = is_sequenced ? sequencer() : choice.placement.partition;
+  const WriteRank rank = rank_of_queue(session);
+  connections_.replies().close_growing_slot();
+  // TRACE and the REPLICAOF link treat the reply of EXEC by itself.
+  const bool holds_replies = may_have_segments(session) && !session.policy.has_fixed_routes &&
+                             !shared_.tracer().is_between();
+  driver_.run(session, plan_exec(runtime_, storage_, exec_, session, partition, may_redirect), {},
+              rank, {Recording::Kind::exec},
+              holds_replies ? take_queue_replies(session) : ByteChain());
+  return true;
+}
+
+bool Router::begins_queries(Session& session, const command::Command* command) {
+  if (command == nullptr) return false;
+  if (!session.in_multi()) return is_index_query(*command);
+  const auto is_query = [](const QueuedCommand& one) { return is_index_query(*one.command); };
+  const std::vector<QueuedCommand>& queue = session.transaction()->queue;
+  return command->has(command::runs_queue) && !queue.empty() &&
+         std::ranges::all_of(queue, is_query);
+}
+
+bool Router::is_exec_sequenced_for_link(Session& session) const {
+  // A command that may use keys without naming them would lock all partitions.
+  const auto is_open_ended = [](const QueuedCommand& one) { return needs_rules(*one.command); };
+  return has_transactions(session) &&
+         std::ranges::none_of(session.transaction()->queue, is_open_ended) &&
+         session.link->joins_transactions();
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,101 @@
+#include "sites/followers/followers.h"
+
+#include "base/units.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/indexing.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+Followers::Followers(const FullCopies::Parts& parts, Connections& connections)
+    : storage_(parts.storage),
+      copies_(parts,
+              [this] {
+                for (auto& [id, follower] : followers_) follower.on_copy_progress();
+              }),
+      parts_{.runtime = parts.runtime,
+             .connections = connections,
+             .journal = parts.journal,
+             .copies = copies_,
+             .stats = stats_},
+      reports_(parts.runtime) {}
+
+FollowerHandshake& Followers::handshake(const Session& session) {
+  return handshakes_[session.id()];
+}
+
+void Followers::add(Session& session, std::string_view id, int64_t next_byte) {
+  if (session.is_follower) return;
+  const auto refuse = [&session](std::string_view reply) {
+    session.out().append(reply);
+    session.close_after_reply();
+  };
+  if (session.is_subscribed()) return refuse("-ERR a subscriber can't become a follower\r\n");
+  if (followers_.size() == kFollowersMax) {
+    return refuse("-NOMASTERLINK this node has too many followers\r\n");
+  }
+  session.is_follower = true;
+  session.no_evict = true;
+  // A reply or a push message would become a part of the stream.
+  session.reply_mode = ReplyMode::off;
+  session.protocol = resp::Protocol::resp2;
+  followers_.try_emplace(session.id(), parts_, session, handshake(session))
+      .first->second.start(id, next_byte);
+}
+
+void Followers::acknowledge(const Session& session, uint64_t offset) {
+  const auto found = followers_.find(session.id());
+  if (found == followers_.end()) return;
+  found->second.acknowledge(offset);
+  // A FAILOVER at another node may be waiting for this offset.
+  if (parts_.runtime.is_paused()) reports_.publish(own());
+}
+
+void Followers::forget(const Session& session) {
+  handshakes_.erase(session.id());
+  followers_.erase(session.id());
+}
+
+void Followers::tick() {
+  for (auto& [id, follower] : followers_) {
+    follower.tick(storage_.limits().journal_lag / followers_.size());
+  }
+  copies_.tick();
+  reports_.publish(own());
+}
+
+std::vector<FollowerStatus> Followers::own() const {
+  std::vector<FollowerStatus> statuses;
+  for (const auto& [id, follower] : followers_) {
+    if (!follower.is_closing()) statuses.push_back(follower.status());
+  }
+  return statuses;
+}
+
+std::optional<FollowerStatus> Followers::lacking_indexes() const {
+  for (const auto& [id, follower] : followers_) {
+    if (follower.predates_search() && !storage_.indexing().engine().status().indexes.empty()) {
+      return follower.status();
+    }
+  }
+  return std::nullopt;
+}
+
+void Followers::note_refusing_backup() {
+  // Between two retries here, the backup may time out at the addresses of its former source.
+  constexpr uint64_t kRetryGapMaxNs = uint64_t{180} * kNsPerSecond;
+  refused_until_ns_ = parts_.runtime.env().clock.monotonic_ns() + kRetryGapMaxNs;
+}
+
+bool Followers::has_refusing_backup() const {
+  return refused_until_ns_ != 0 && parts_.runtime.env().clock.monotonic_ns() < refused_until_ns_;
+}
+
+void Followers::report_tables(TableSizes& tables) const {
+  tables.add("followers", handshakes_.size());
+  tables.add("full_copies", copies_.count());
+  tables.add("full_copy_file_bytes", copies_.file_bytes());
+}
+
+}  // namespace quoris::server

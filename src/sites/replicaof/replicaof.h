@@ -1,0 +1,147 @@
+// Replicaof: this node, or its whole cluster, as a standby of Redis, Valkey or Quoris.
+//
+// A node alone copies what the setting `replicaof` says. In a cluster the map says it, and which
+// node keeps the link; that one writes through the cluster like any client. Meanwhile clients only
+// read (`replica-read-only`), on all nodes, and no key expires by itself: the source says when one
+// does.
+//
+// This class decides which process holds the link, and shows the status. LinkHolder does the work.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/host_port.h"
+#include "base/ids.h"
+#include "resp/reply_writer.h"
+#include "server/runtime/caller.h"
+#include "server/runtime/runtime.h"
+#include "server/runtime/source_setting.h"
+#include "sites/replicaof/link_parts.h"
+#include "sites/replicaof/link_timer.h"
+#include "sites/replicaof/loading_flag.h"
+#include "sites/replicaof/source_status.h"
+
+namespace quoris::server {
+
+class InfoWriter;
+class LinkHolder;
+struct HolderMemory;
+
+inline constexpr std::string_view kAlreadyConnectedReply =
+    "+OK Already connected to specified master\r\n";
+inline constexpr std::string_view kPromotionWhileLoading =
+    "LOADING a full sync has loaded only a part of the source's keys. Wait for "
+    "master_link_status:up, or accept the loss with REPLICAOF NO ONE FORCE";
+
+class Replicaof {
+ public:
+  explicit Replicaof(const LinkParts& parts);
+  ~Replicaof();
+  Replicaof(const Replicaof&) = delete;
+  Replicaof& operator=(const Replicaof&) = delete;
+
+  // Another server says what the data is.
+  [[nodiscard]] bool is_active() const { return source_.has_value(); }
+
+  // The server; REQUIRES: is_active().
+  [[nodiscard]] const HostPort& source() const { return source_->address; }
+
+  // The generation of the cluster's link; 0: there is none, or no node has claimed it.
+  [[nodiscard]] uint64_t generation() const { return upstream_.generation(); }
+
+  // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
+  void look();
+
+  // Tells the write gate whether a source is followed, and whether the data is too stale to serve.
+  void update_gate();
+
+  // In a cluster: called before the data path enters the newest map, so that both go by the same.
+  void begin_turn();
+
+  // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
+  void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
+
+  // There is deferred work, or a standalone node has commands of the source to run.
+  [[nodiscard]] bool wants_turn() const {
+    return !deferred_.empty() || (holder_ && has_commands());
+  }
+
+  // REQUIRES: a turn runs, but no command.
+  void run_turn();
+
+  // Demotes a standalone node whose journal has this id, and asks `target` to take over.
+  void hand_over(const HostPort& target, std::string id, bool is_forced);
+
+  // A standalone node got REPLICAOF for its present source. Returns false if that changes nothing.
+  [[nodiscard]] bool repeat();
+
+  // Keeps a cluster's journal at its end for a second, so that the data catches up with it.
+  void hold_stream();
+  void on_hold();
+
+  // If set, this is polled before a full sync drops the journal and the data of a former source.
+  std::function<bool()> may_discard_history;
+  // If set, a standalone node calls this before its link to Quoris shows as up.
+  std::function<void()> on_following_quoris;
+
+  // Called when the data has been loaded from disk.
+  void on_recovered();
+
+  // Some times a second.
+  void tick();
+
+  // This node holds the link to the source.
+  [[nodiscard]] bool keeps_link() const;
+
+  // The link's status, whichever node holds it.
+  [[nodiscard]] SourceStatus status() const;
+
+  // Returns the error for a promotion without FORCE if data is missing, or an empty string.
+  [[nodiscard]] std::string missing_data_error() const;
+
+  // Returns true if this node's link has had a Sentinel's hello message within five seconds.
+  [[nodiscard]] bool is_source_monitored() const;
+
+  [[nodiscard]] bool knows_status() const { return keeps_link() || reports_.are_expected(); }
+
+  void on_report(std::string_view report) { reports_.receive(report); }
+
+  // REQUIRES: is_active().
+  [[nodiscard]] const HostPort& source_address() const { return source_->address; }
+
+  // The fields that Redis has between `role` and `connected_slaves`.
+  void write_info(InfoWriter& out) const;
+  // Ours, behind Redis's.
+  void write_more_info(InfoWriter& out) const;
+  // ROLE.
+  void write_role(resp::ReplyWriter& reply) const;
+
+ private:
+  [[nodiscard]] std::optional<SourceSetting> wanted() const;
+  [[nodiscard]] bool has_commands() const;
+  void claim_if_due();
+  void log_start();
+
+  LinkParts parts_;
+  Runtime& runtime_ = parts_.runtime;
+  Storage& storage_ = parts_.storage;
+  Upstream& upstream_ = runtime_.upstream();
+  std::optional<SourceSetting>& source_ = upstream_.source;
+  LogIndex map_version_{0};  // that source_ is from
+  std::vector<std::function<void()>> deferred_;
+  bool is_claiming_ = false;
+  SourceReports reports_{runtime_};
+  std::unique_ptr<HolderMemory> memory_;
+  std::unique_ptr<LinkHolder> holder_;
+  bool may_resume_ = true;  // for the next holder
+  LinkTimer soon_;
+};
+
+}  // namespace quoris::server

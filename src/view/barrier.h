@@ -1,0 +1,44 @@
+// The barrier: waits until every member that is up has put this node's cluster map in force.
+//
+// It polls the members, because queries and answers may be lost. A member that is down is not
+// waited for: it gets the map before it gets a lease.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/units.h"
+#include "cluster/member/notification.h"
+#include "view/map_changes.h"
+
+namespace quoris::server {
+
+struct Modules;
+
+struct Barrier {
+  // Also waits until each member is paused, and has no write in flight, no hint to deliver and no
+  // transaction to apply.
+  bool drains_writes = false;
+  // The settings of CLUSTER CONFIG about which members report failures.
+  std::vector<std::string> settings{};
+  // If set, ends the wait with success as soon as it returns true.
+  std::function<bool()> is_obsolete{};
+  // The default is long enough for a frozen member to be declared down, and for its writes to be
+  // retried elsewhere.
+  uint64_t timeout_ns = 10 * kNsPerSecond;
+  // Receives what went wrong on which members, or an empty string. Called in a later turn.
+  std::function<void(const std::string& problem)> done;
+};
+
+// REQUIRES: this node is a member.
+void await_barrier(Modules& node, Barrier barrier);
+
+// Returns a sequel for change_map() that waits briefly until the other members have the change, so
+// that the client's next connection finds it on any node. It never fails.
+[[nodiscard]] std::function<void(const ChangeDone&)> await_members(NodeContext& context);
+
+void answer_barrier(Modules& node, const member::Notification& question);
+
+}  // namespace quoris::server
