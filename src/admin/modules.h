@@ -1,27 +1,16 @@
-// Modules: what handlers of node commands and reports see of their node.
+// Modules: the whole node, as the handlers of this module see it. Lower modules get a base of it.
 #pragma once
 
 #include <functional>
 #include <optional>
 
-#include "server/connection/connections.h"
-#include "server/exec/exec.h"
-#include "server/runtime/runtime.h"
-#include "server/storage/storage.h"
+#include "monitoring/parts.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 
 class ClusterAdmin;
 class ClusterReplies;
-class DiskBacklog;
-class Failover;
-class Followers;
-class Jobs;
-class JournalClient;
-class Recorder;
-class Replicaof;
-class SharedData;
-class Tracer;
 struct MapWatch;
 
 // What commands do to the node as a whole. The assembly implements it.
@@ -45,32 +34,21 @@ class NodeControl {
   // SHUTDOWN ABORT: false if there is nothing to abort.
   virtual bool abort_shutdown() = 0;
 
-  // Takes over what a changed setting means for the modules (log level, access mode ...);
-  // called at the start and by CONFIG SET.
-  virtual void settings_changed() = 0;
-
   // CONFIG RESETSTAT.
   virtual void reset_stats() = 0;
 };
 
-struct Modules {
-  Runtime& runtime;
-  Storage& storage;
-  Connections& connections;
-  Exec& exec;
-  Tracer& tracer;
-  JournalClient& journal;
-  Replicaof& replicaof;
-  Jobs& jobs;
+struct Modules : MonitoringParts {
   ClusterReplies& cluster_replies;
   NodeControl& control;
-  const Recorder* recorder = nullptr;     // never null once the node is built
-  Failover* failover = nullptr;           // the same
-  Followers* followers = nullptr;         // the same
-  DiskBacklog* disk_backlog = nullptr;    // the same
-  MapWatch* map_watch = nullptr;          // null: the node runs alone
-  ClusterAdmin* cluster_admin = nullptr;  // the same
-  SharedData* shared_data = nullptr;      // null until the node serves replicated data
+  MapWatch* map_watch = nullptr;          // null on a standalone node
+  ClusterAdmin* cluster_admin = nullptr;  // null on a standalone node
 };
+
+// Turns the handler of a lower module, which sees less of the node, into that of a row.
+template <auto kHandler>
+void narrowed(NodeContext& context) {
+  kHandler(context);
+}
 
 }  // namespace quoris::server

@@ -8,9 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "admin/cluster/cluster_commands.h"
-#include "admin/commands/config_commands.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
@@ -25,6 +22,7 @@
 #include "view/barrier.h"
 #include "view/map_changes.h"
 #include "view/members.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -57,7 +55,7 @@ std::string_view why_not_cluster_wide(const SettingRow& row) {
 
 // Writes an error and returns false unless the client may also run CONFIG with this subcommand.
 // Otherwise CLUSTER CONFIG would undo an ACL rule or a rename-command that protects CONFIG.
-bool may_use_config(NodeContext& context, std::string_view subcommand) {
+bool may_use_config(ContextOf<NodeView> context, std::string_view subcommand) {
   const command::CommandTable& commands = context.node().runtime.commands();
   if (commands.find("CONFIG") != commands.find_original("CONFIG")) {
     context.reply().error("ERR CLUSTER CONFIG is disabled, because CONFIG is renamed or disabled");
@@ -73,7 +71,7 @@ bool may_use_config(NodeContext& context, std::string_view subcommand) {
   return refusal.empty();
 }
 
-void await_settings(Modules& node, std::vector<std::string> names, const ChangeDone& done) {
+void await_settings(NodeView& node, std::vector<std::string> names, const ChangeDone& done) {
   await_barrier(node, {.settings = std::move(names), .done = [done](const std::string& problem) {
                          done(problem.empty() ? "" : "ERR the change is committed, but " + problem);
                        }});
@@ -101,7 +99,7 @@ ChangeStep replace_entries_step(const std::vector<std::string>& names,
 }
 
 // Proposes the step for a client that can't wait, again if a concurrent change has made it stale.
-void propose_unattended(Modules& node, const ChangeStep& step, int tries_left) {
+void propose_unattended(NodeView& node, const ChangeStep& step, int tries_left) {
   const std::optional<topology::MapChange> change = step(node.runtime.cluster()->map());
   if (!change) return;
   node.runtime.cluster()->propose(
@@ -116,7 +114,7 @@ void propose_unattended(Modules& node, const ChangeStep& step, int tries_left) {
 }
 
 // Replaces entries in one change, and replies.
-void replace_config_entries(NodeContext& context, const std::vector<std::string>& names,
+void replace_config_entries(ContextOf<NodeView> context, const std::vector<std::string>& names,
                             std::vector<ConfigEntry> added) {
   const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
   const ChangeStep step = replace_entries_step(names, std::move(added), is_too_large);
@@ -138,8 +136,8 @@ void replace_config_entries(NodeContext& context, const std::vector<std::string>
              });
 }
 
-void set_cluster_config(NodeContext& context) {
-  Modules& node = context.node();
+void set_cluster_config(ContextOf<NodeView> context) {
+  NodeView& node = context.node();
   const auto words = context.arguments().subspan(kFirstConfigArgument);
   if (words.size() % 2 != 0) return context.reply().error(command::errors::kSyntax);
   std::vector<Settings::Change> changes;
@@ -175,7 +173,7 @@ void set_cluster_config(NodeContext& context) {
   replace_config_entries(context, names, std::move(entries));
 }
 
-void unset_cluster_config(NodeContext& context) {
+void unset_cluster_config(ContextOf<NodeView> context) {
   std::vector<std::string> names;
   for (const std::string_view name : context.arguments().subspan(kFirstConfigArgument)) {
     const SettingRow* const row = find_setting(name);
@@ -191,7 +189,7 @@ void unset_cluster_config(NodeContext& context) {
   replace_config_entries(context, names, {});
 }
 
-void get_cluster_config(NodeContext& context) {
+void get_cluster_config(ContextOf<NodeView> context) {
   const member::Member& cluster = *context.node().runtime.cluster();
   std::vector<ConfigEntry> entries = config_entries(cluster.map());
   for (const SettingRow& row : setting_rows()) {
@@ -215,7 +213,7 @@ void get_cluster_config(NodeContext& context) {
   }
 }
 
-void reply_config_help(NodeContext& context) {
+void reply_config_help(ContextOf<NodeView> context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "GET <pattern> [<pattern> ...]",
       "    Lists the matching settings that are set for all nodes.",
@@ -229,7 +227,7 @@ void reply_config_help(NodeContext& context) {
 
 }  // namespace
 
-const Settings::Change* find_cluster_wide_change(Modules& node, ClientPort port,
+const Settings::Change* find_cluster_wide_change(NodeView& node, ClientPort port,
                                                  std::span<const Settings::Change> changes) {
   if (node.shared_data == nullptr || node.runtime.client_mode(port) == ClusterClientMode::slots) {
     return nullptr;
@@ -240,16 +238,28 @@ const Settings::Change* find_cluster_wide_change(Modules& node, ClientPort port,
   return found == changes.end() ? nullptr : &*found;
 }
 
-void set_on_all_nodes(NodeContext& context, const Settings::Change& change) {
+void set_on_all_nodes(ContextOf<NodeView> context, const Settings::Change& change) {
   const Result<std::string> value = context.node().runtime.settings().parsed(change);
   if (!value) return context.reply().error(value.error().message);
   const std::string name(find_setting(change.name)->name);
   replace_config_entries(context, {name}, {{.name = name, .value = *value}});
 }
 
+void redact_secrets(ContextOf<NodeView> context, size_t first) {
+  const bool in_pairs = (context.count() - first) % 2 == 0;
+  for (size_t index = first; index < context.count(); ++index) {
+    const SettingRow* row = find_setting(context.argument(index));
+    const bool in_place_of_name = in_pairs && (index - first) % 2 == 0;
+    const bool is_secret = row == nullptr ? in_place_of_name : row->has(sensitive);
+    if (!is_secret) continue;
+    if (!in_pairs) return context.redact_from(index + 1);
+    context.redact(index + 1);
+  }
+}
+
 bool can_be_cluster_wide(const SettingRow& row) { return why_not_cluster_wide(row).empty(); }
 
-void handle_cluster_config(NodeContext& context) {
+void handle_cluster_config(ContextOf<NodeView> context) {
   const std::string_view action = context.argument(2);
   const bool is_get = command::is(action, "GET");
   const bool is_unset = command::is(action, "UNSET");

@@ -4,10 +4,10 @@
 #include <array>
 #include <utility>
 
-#include "admin/commands/config_commands.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
+#include "server/settings/client_port.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
@@ -15,6 +15,16 @@ std::vector<ConfigEntry> config_entries(const topology::ClusterMap& map) {
   const std::string* const encoded = map.find_setting(kClusterConfigSetting);
   if (encoded == nullptr) return {};
   return decode_fields<std::vector<ConfigEntry>>(*encoded).value_or(std::vector<ConfigEntry>());
+}
+
+Status apply_on_edge(NodeView& node, const SettingRow& row) {
+  if (!row.has(on_edge)) return ok();
+  const SettingValues& values = node.runtime.values();
+  if (row.name == "cluster-client-mode" && values.cluster_client_mode == ClusterClientMode::slots &&
+      !values.key_groups.empty()) {
+    return Error{Errc::invalid_argument, std::string(kGroupsExcludeSlots)};
+  }
+  return node.runtime.edge().apply_setting(row.name, node.runtime.values());
 }
 
 void MapConfig::refresh() {
@@ -35,7 +45,7 @@ void MapConfig::refresh() {
     apply(entry.name, entry.value);
   }
   applied_ = std::move(entries);
-  node_.control.settings_changed();
+  node_.owner.settings_changed();
 }
 
 void MapConfig::apply(const std::string& name, const std::string& value) {

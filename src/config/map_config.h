@@ -14,6 +14,7 @@
 #include "base/fields.h"
 #include "base/ids.h"
 #include "cluster/topology/cluster_map.h"
+#include "server/settings/settings_table.h"
 
 namespace quoris::member {
 class Member;
@@ -21,7 +22,7 @@ class Member;
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 // The map setting that holds the encoded entries.
 inline constexpr std::string_view kClusterConfigSetting = "cluster-config";
@@ -39,10 +40,13 @@ struct ConfigEntry {
 
 [[nodiscard]] std::vector<ConfigEntry> config_entries(const topology::ClusterMap& map);
 
+// Lets the node's edge act on a setting that has just changed, if it needs to.
+[[nodiscard]] Status apply_on_edge(NodeView& node, const SettingRow& row);
+
 class MapConfig {
  public:
   // `node` and `cluster` must outlive this object.
-  MapConfig(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapConfig(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Applies the entries of a newer map. REQUIRES: no data command is running.
   void refresh();
@@ -56,7 +60,7 @@ class MapConfig {
  private:
   void apply(const std::string& name, const std::string& value);
 
-  Modules& node_;
+  NodeView& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::vector<ConfigEntry> applied_;

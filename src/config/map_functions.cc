@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/function_texts.h"
 #include "command/errors.h"
@@ -16,6 +15,7 @@
 #include "server/exec/scripts/script_memory.h"
 #include "view/barrier.h"
 #include "view/map_changes.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
@@ -114,7 +114,7 @@ bool MapFunctions::take_remote_change(std::string_view library) {
   return std::erase(remote_changes_, library) > 0;
 }
 
-void MapFunctions::change(NodeContext& context, const LibrarySet& next,
+void MapFunctions::change(ContextOf<NodeView> context, const LibrarySet& next,
                           std::function<void(resp::ReplyWriter&)> reply) {
   if (!cluster_.is_member()) return context.reply().error(errors::kNewcomer);
   if (!context.may_block()) return context.reply().error(errors::kFunctionsNotInMulti);

@@ -14,6 +14,7 @@
 #include "cluster/topology/cluster_map.h"
 #include "resp/reply_writer.h"
 #include "script/libraries.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::member {
 class Member;
@@ -21,20 +22,19 @@ class Member;
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 class MapFunctions {
  public:
   static constexpr size_t kBytesMax = size_t{512} << 10;
 
-  MapFunctions(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapFunctions(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Loads the libraries of a newer map. Does nothing while a script or function runs.
   void refresh();
 
   // Writes the libraries into the map. The client is answered once this node has applied them.
-  void change(NodeContext& context, const script::LibrarySet& next,
+  void change(ContextOf<NodeView> context, const script::LibrarySet& next,
               std::function<void(resp::ReplyWriter&)> reply);
 
   // Returns true, once, if the library's last change came through another node. A cluster client
@@ -44,7 +44,7 @@ class MapFunctions {
  private:
   static constexpr size_t kRemoteChangesMax = 256;
 
-  Modules& node_;
+  NodeView& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string heads_;  // the map settings that list the libraries, as last applied

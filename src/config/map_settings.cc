@@ -9,7 +9,6 @@
 #include <string_view>
 #include <utility>
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
@@ -25,6 +24,7 @@
 #include "server/exec/node_context.h"
 #include "server/settings/client_port.h"
 #include "view/map_changes.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -133,11 +133,11 @@ void MapSettings::refresh() {
                                 shown_word(*value));
     }
   }
-  if (has_changed) node_.control.settings_changed();
+  if (has_changed) node_.owner.settings_changed();
 }
 
-bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes) {
-  Modules& node = context.node();
+bool set_in_map(ContextOf<NodeView> context, std::span<const Settings::Change> changes) {
+  NodeView& node = context.node();
   const member::Member* cluster = node.runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return false;
   const Settings::Change* shared = nullptr;
@@ -157,9 +157,9 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   return true;
 }
 
-void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is_alone,
+void change_in_map(ContextOf<NodeView> context, const Settings::Change& wanted, bool is_alone,
                    std::function<void(const ChangeDone&)> then) {
-  Modules& node = context.node();
+  NodeView& node = context.node();
   const member::Member& cluster = *node.runtime.cluster();
   const auto refuse = [&](std::string_view reason) {
     context.reply().error(config_set_failed(wanted.name, reason).message);

@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "cluster/topology/cluster_map.h"
+#include "server/exec/node_context.h"
 #include "server/settings/settings_table.h"
 #include "view/map_changes.h"
 
@@ -22,30 +23,30 @@ class Member;
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 class MapSettings {
  public:
   // `node` and `cluster` must outlive this object.
-  MapSettings(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapSettings(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Applies the settings of a newer map. REQUIRES: no data command is running.
   void refresh();
 
  private:
-  Modules& node_;
+  NodeView& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
 };
 
 // Handles CONFIG SET if a change affects a setting in the map, and returns true; the reply is
 // written at once or when the map has the change. Returns false if all changes are local.
-[[nodiscard]] bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes);
+[[nodiscard]] bool set_in_map(ContextOf<NodeView> context,
+                              std::span<const Settings::Change> changes);
 
 // Changes one setting that has `in_map`, and replies. `is_alone`: the command changes no other
 // setting. `then` is that of change_map(). REQUIRES: this node is a member.
-void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is_alone,
+void change_in_map(ContextOf<NodeView> context, const Settings::Change& wanted, bool is_alone,
                    std::function<void(const ChangeDone&)> then = {});
 
 // Returns the setting's value in the map, or nullopt if each node uses its own value.

@@ -9,13 +9,12 @@
 
 #include "access/password.h"
 #include "access/user_lines.h"
-#include "admin/modules.h"
-#include "admin/rows/rows.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
+#include "config/command_table.h"
 #include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/declared/overrides.h"
@@ -23,6 +22,7 @@
 #include "server/exec/node_context.h"
 #include "view/barrier.h"
 #include "view/map_changes.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
@@ -79,7 +79,7 @@ access::RuleContext stored_line_context() {
   return {.commands = command_table(), .skips_unknown = true};
 }
 
-ChangeStep confirm_users_step(Modules& node, std::vector<std::string> names) {
+ChangeStep confirm_users_step(NodeView& node, std::vector<std::string> names) {
   return [&node, confirmed = std::move(names)](const ClusterMap& map) {
     return confirm_users(map, node.runtime.values().users, confirmed);
   };
@@ -98,7 +98,7 @@ std::string without_sanitize_flag(std::string line) {
 
 }  // namespace
 
-MapUsers::MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {
+MapUsers::MapUsers(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {
   const std::string& password = node.runtime.values().requirepass;
   if (!password.empty()) declared_password_ = access::hash_password(password);
 }
@@ -145,7 +145,7 @@ void MapUsers::load(const ClusterMap& map, LogIndex before) {
 
 // --- changes -------------------------------------------------------------------------------------
 
-bool MapUsers::may_change(NodeContext& context) const {
+bool MapUsers::may_change(ContextOf<NodeView> context) const {
   resp::ReplyWriter& reply = context.reply();
   if (!cluster_.is_member()) {
     reply.error(errors::kNewcomer);
@@ -202,7 +202,7 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
   if (others + draft.line.size() > kBytesMax) draft.problem = kUsersTakeTooMuch;
 }
 
-void MapUsers::apply(NodeContext& context, std::string_view name,
+void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
                      std::span<const std::string_view> rules) {
   if (!may_change(context)) return;
   const std::vector<std::string> named = {std::string(name)};
@@ -259,7 +259,7 @@ void MapUsers::apply(NodeContext& context, std::string_view name,
       await_members(context));
 }
 
-void MapUsers::change(NodeContext& context, std::vector<User> changed,
+void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
                       const std::vector<std::string>& removed,
                       std::function<void(resp::ReplyWriter&)> reply) {
   if (!may_change(context)) return;
@@ -309,7 +309,7 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
       await_members(context));
 }
 
-bool has_default_user_in_map(Modules& node) {
+bool has_default_user_in_map(NodeView& node) {
   return node.runtime.cluster() != nullptr &&
          default_line(node.runtime.cluster()->map()) != nullptr;
 }

@@ -17,6 +17,7 @@
 #include "access/user.h"
 #include "cluster/topology/map_change.h"
 #include "resp/reply_writer.h"
+#include "server/exec/node_context.h"
 #include "server/settings/settings.h"
 
 namespace quoris::member {
@@ -25,8 +26,7 @@ class Member;
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 class MapUsers {
  public:
@@ -35,7 +35,7 @@ class MapUsers {
   // With a higher limit, the map could grow too large for any node to join.
   static constexpr size_t kBytesMax = size_t{256} << 10;
 
-  MapUsers(Modules& node, member::Member& cluster);
+  MapUsers(NodeView& node, member::Member& cluster);
 
   // Applies the users of a newer map. Does nothing while a command or a script runs.
   void refresh();
@@ -44,11 +44,12 @@ class MapUsers {
 
   // Applies ACL SETUSER rules to a user. They apply to the user's latest entry in the map, so
   // concurrent clients do not overwrite each other's changes.
-  void apply(NodeContext& context, std::string_view name, std::span<const std::string_view> rules);
+  void apply(ContextOf<NodeView> context, std::string_view name,
+             std::span<const std::string_view> rules);
 
   // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
   // applied that, the client gets OK or what `reply` writes.
-  void change(NodeContext& context, std::vector<access::User> changed,
+  void change(ContextOf<NodeView> context, std::vector<access::User> changed,
               const std::vector<std::string>& removed,
               std::function<void(resp::ReplyWriter&)> reply = {});
 
@@ -56,7 +57,7 @@ class MapUsers {
   struct Draft;
 
   // Writes an error and returns false if users cannot be changed now.
-  [[nodiscard]] bool may_change(NodeContext& context) const;
+  [[nodiscard]] bool may_change(ContextOf<NodeView> context) const;
   // Returns the local users, except `named`, to add to a map that has no users yet.
   [[nodiscard]] std::vector<access::User> own_users(std::span<const std::string> named) const;
   // Returns the user from the map, the local one if the map has no users yet, or else a new one.
@@ -64,7 +65,7 @@ class MapUsers {
   // Applies the draft's rules to the user in `map`, and stores the result in the draft.
   void draw_up(Draft& draft, const topology::ClusterMap& map) const;
 
-  Modules& node_;
+  NodeView& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string lines_;                           // the ACL lines of all users, as last applied
@@ -73,7 +74,7 @@ class MapUsers {
 };
 
 // Returns true if the map defines the default user. CONFIG SET can't change its password then.
-[[nodiscard]] bool has_default_user_in_map(Modules& node);
+[[nodiscard]] bool has_default_user_in_map(NodeView& node);
 
 [[nodiscard]] std::optional<access::User> default_user_in(const topology::ClusterMap& map);
 

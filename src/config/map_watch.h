@@ -12,7 +12,7 @@ namespace quoris::server {
 
 struct MapWatch {
   // `node` and `cluster` must outlive this object.
-  MapWatch(Modules& node, member::Member& cluster)
+  MapWatch(NodeView& node, member::Member& cluster)
       : settings(node, cluster),
         config(node, cluster),
         moves(node, cluster),

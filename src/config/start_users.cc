@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "access/user_lines.h"
-#include "admin/rows/rows.h"
+#include "config/command_table.h"
 #include "config/map_users.h"
 
 namespace quoris::server {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {

@@ -18,7 +18,7 @@ namespace quoris::server {
 
 class ClusterKeyspace {
  public:
-  explicit ClusterKeyspace(Modules& node) : node_(node) {}
+  explicit ClusterKeyspace(NodeView& node) : node_(node) {}
 
   // Returns true if INFO on this port shows the keys of the whole cluster.
   [[nodiscard]] bool is_shown(ClientPort port) const;
@@ -36,7 +36,7 @@ class ClusterKeyspace {
   // Returns this node and the primaries that may answer.
   [[nodiscard]] std::vector<NodeNumber> nodes_to_ask() const;
 
-  Modules& node_;
+  NodeView& node_;
   std::map<PartitionIndex, std::vector<KeyCounts>> reported_;
   std::set<PartitionIndex> just_reported_;
 };

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <array>
 
-#include "admin/modules.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/topology/degraded.h"
@@ -10,6 +9,7 @@
 #include "cluster/topology/split_policy.h"
 #include "monitoring/metric_writer.h"
 #include "monitoring/metrics.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 
 namespace quoris::server {
@@ -90,33 +90,35 @@ void write_request_times(const Scrape& scrape, MetricWriter& out) {
 
 // --- copies at other nodes ----------------------------------------------------------------------
 
-using Followers = member::PeerProgress;
-
 template <class Read>
 void write_by_peer(const Scrape& scrape, MetricWriter& out, const Read& read) {
-  for (const Followers& peer_progress : scrape.peer_progress) {
+  for (const member::PeerProgress& peer_progress : scrape.peer_progress) {
     out.add({{"node", scrape.name_of(peer_progress.node)}}, read(peer_progress));
   }
 }
 
 void write_followers(const Scrape& scrape, MetricWriter& out) {
-  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.replicas); });
+  write_by_peer(scrape, out,
+                [](const member::PeerProgress& one) { return as_number(one.replicas); });
 }
 
 void write_followers_in_line(const Scrape& scrape, MetricWriter& out) {
-  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.in_sync); });
+  write_by_peer(scrape, out,
+                [](const member::PeerProgress& one) { return as_number(one.in_sync); });
 }
 
 void write_lag_changes(const Scrape& scrape, MetricWriter& out) {
-  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.lag); });
+  write_by_peer(scrape, out, [](const member::PeerProgress& one) { return as_number(one.lag); });
 }
 
 void write_lag_bytes(const Scrape& scrape, MetricWriter& out) {
-  write_by_peer(scrape, out, [](const Followers& one) { return as_number(one.lag_bytes); });
+  write_by_peer(scrape, out,
+                [](const member::PeerProgress& one) { return as_number(one.lag_bytes); });
 }
 
 void write_lag_seconds(const Scrape& scrape, MetricWriter& out) {
-  write_by_peer(scrape, out, [](const Followers& one) { return as_seconds(one.lag_us); });
+  write_by_peer(scrape, out,
+                [](const member::PeerProgress& one) { return as_seconds(one.lag_us); });
 }
 
 // --- links --------------------------------------------------------------------------------------

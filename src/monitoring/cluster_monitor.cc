@@ -7,13 +7,13 @@
 #include <set>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/units.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
 #include "view/cluster_view.h"
 #include "view/members.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -58,7 +58,7 @@ std::string encode_for_other_nodes(MonitorLine line) {
 
 // --- on the monitor's node -----------------------------------------------------------------------
 
-void ClusterMonitor::start(NodeContext& context) {
+void ClusterMonitor::start(ContextOf<NodeView> context) {
   if (!may_query_members(context)) return;
   Session& session = context.session();
   const SlotId slot = node_.connections.replies().open_slot(session);

@@ -17,20 +17,20 @@
 #include "cluster/member/member.h"
 #include "cluster/member/notification.h"
 #include "server/connection/monitor_line.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 class ClusterMonitor {
  public:
   // `node` and `cluster` must outlive this object.
-  ClusterMonitor(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  ClusterMonitor(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // --- on the monitor's node
   // Makes the session a monitor of all nodes. It gets OK once they send their commands.
-  void start(NodeContext& context);
+  void start(ContextOf<NodeView> context);
   void on_line(const member::Notification& line);
 
   // --- on the nodes that are monitored
@@ -64,7 +64,7 @@ class ClusterMonitor {
 
   void publish(const MonitorLine& line);
 
-  Modules& node_;
+  NodeView& node_;
   member::Member& cluster_;
   uint64_t subscription_ = 0;  // identifies this node's subscription; 0 if it has none
   std::map<NodeNumber, Source> sources_;

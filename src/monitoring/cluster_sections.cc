@@ -4,17 +4,17 @@
 
 #include <algorithm>
 
-#include "admin/modules.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
-#include "config/map_watch.h"
 #include "monitoring/info_sections.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
 #include "view/cluster_replies.h"
+#include "view/move_watch.h"
 #include "view/node_figures.h"
 
 namespace quoris::server {
@@ -55,7 +55,7 @@ void write_slots_ports(const SettingValues& values, const topology::ClusterMap& 
 
 }  // namespace
 
-void write_consistency_section(Modules& node, InfoWriter& out) {
+void write_consistency_section(MonitoringParts& node, InfoWriter& out) {
   const LevelCounts& counts = node.runtime.stats().levels;
   const auto write = [&out](std::string_view kind, const auto& all) {
     for (size_t i = 0; i < all.size(); ++i) {
@@ -92,11 +92,11 @@ std::string format_numbers(const std::vector<NodeNumber>& numbers) {
   return text;
 }
 
-member::BusStats channel_of(Modules& node) {
+member::BusStats channel_of(MonitoringParts& node) {
   return node.runtime.cluster() == nullptr ? member::BusStats() : node.runtime.cluster()->channel();
 }
 
-void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
+void write_cluster_section(MonitoringParts& node, ClientPort port, InfoWriter& out) {
   const member::Member* cluster = node.runtime.cluster();
   out.add("cluster_enabled", node.runtime.reports_cluster_mode(port) ? 1 : 0);
   if (cluster == nullptr) return;
@@ -126,7 +126,7 @@ void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
   }
   out.add("cluster_partitions_moving", moving);
   if (cluster->is_member()) {
-    const topology::MoveStats moves = node.map_watch->moves.stats();
+    const topology::MoveStats moves = node.moves->stats();
     out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
             moves.is_paused ? "paused" : "running");
     out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
@@ -167,7 +167,7 @@ void write_replica_lines(const member::Replication& replication, const topology:
 
 }  // namespace
 
-void write_replica_info(Modules& node, InfoWriter& out) {
+void write_replica_info(MonitoringParts& node, InfoWriter& out) {
   if (node.shared_data == nullptr) return;
   const member::Replication& replication = node.shared_data->replication();
   const topology::ClusterMap& map = node.runtime.cluster()->map();
@@ -206,7 +206,7 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add("request_bundles_expanded", bundles.expanded);
 }
 
-void write_raft_section(Modules& node, InfoWriter& out) {
+void write_raft_section(MonitoringParts& node, InfoWriter& out) {
   const member::Member* cluster = node.runtime.cluster();
   const auto raft = cluster == nullptr ? std::nullopt : cluster->raft();
   if (!raft) return;
@@ -230,7 +230,7 @@ void write_raft_section(Modules& node, InfoWriter& out) {
   out.add("raft_proposals_refused", raft->proposals_refused);
 }
 
-void write_gossip_section(Modules& node, InfoWriter& out) {
+void write_gossip_section(MonitoringParts& node, InfoWriter& out) {
   const member::Member* cluster = node.runtime.cluster();
   const auto gossip = cluster == nullptr ? std::nullopt : cluster->gossip();
   if (!gossip) return;

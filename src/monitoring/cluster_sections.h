@@ -13,18 +13,18 @@
 namespace quoris::server {
 
 class InfoWriter;
-struct Modules;
+struct MonitoringParts;
 
-void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out);
-void write_raft_section(Modules& node, InfoWriter& out);
-void write_gossip_section(Modules& node, InfoWriter& out);
-void write_consistency_section(Modules& node, InfoWriter& out);
+void write_cluster_section(MonitoringParts& node, ClientPort port, InfoWriter& out);
+void write_raft_section(MonitoringParts& node, InfoWriter& out);
+void write_gossip_section(MonitoringParts& node, InfoWriter& out);
+void write_consistency_section(MonitoringParts& node, InfoWriter& out);
 
 // Writes the replica fields of INFO replication, or nothing if data is not replicated.
-void write_replica_info(Modules& node, InfoWriter& out);
+void write_replica_info(MonitoringParts& node, InfoWriter& out);
 
 // Returns the statistics of the cluster bus, which are all zero on a standalone node.
-[[nodiscard]] member::BusStats channel_of(Modules& node);
+[[nodiscard]] member::BusStats channel_of(MonitoringParts& node);
 
 // Returns a comma-separated list such as "1,2,7".
 [[nodiscard]] std::string format_numbers(const std::vector<NodeNumber>& numbers);

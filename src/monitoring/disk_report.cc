@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
 #include "server/storage/disk_space.h"
@@ -39,7 +39,7 @@ struct DiskAnswer {
   static constexpr FieldList<&DiskAnswer::node, &DiskAnswer::name, &DiskAnswer::disk> kFields{};
 };
 
-std::optional<DiskBytes> own_disk_bytes(Modules& node) {
+std::optional<DiskBytes> own_disk_bytes(MonitoringParts& node) {
   const Durability& durability = node.storage.durability();
   // If it can't be measured, the free space is counted down from UINT64_MAX.
   if (!durability.is_ready() || durability.space().available_bytes() > UINT64_MAX / 2)
@@ -52,7 +52,7 @@ std::optional<DiskBytes> own_disk_bytes(Modules& node) {
                    .backlog = node.disk_backlog->extent().disk_bytes};
 }
 
-DiskAnswer own_disk_answer(Modules& node) {
+DiskAnswer own_disk_answer(MonitoringParts& node) {
   const member::Member* const cluster = node.runtime.cluster();
   return {.node = cluster != nullptr ? cluster->number() : topology::kNoNode,
           .name = shown_name(node),
@@ -90,10 +90,12 @@ void write_disk_answers(resp::ReplyWriter& reply, const std::vector<DiskAnswer>&
 
 }  // namespace
 
-void write_disk_use(Modules& node, JsonWriter& out) { write_disk_bytes(own_disk_bytes(node), out); }
+void write_disk_use(MonitoringParts& node, JsonWriter& out) {
+  write_disk_bytes(own_disk_bytes(node), out);
+}
 
-void reply_with_disks(NodeContext& context) {
-  Modules& node = context.node();
+void reply_with_disks(ContextOf<MonitoringParts> context) {
+  MonitoringParts& node = context.node();
   if (!may_await_members(context))
     return write_disk_answers(context.reply(), {own_disk_answer(node)});
   const auto ended = [later = LaterReply::holding(context)](const std::vector<std::string>& all) {
@@ -112,7 +114,7 @@ void reply_with_disks(NodeContext& context) {
               queries.serving_nodes(topology::Feature::disk_levels), ended);
 }
 
-void answer_disk_query(Modules& node, const member::Notification& question) {
+void answer_disk_query(MonitoringParts& node, const member::Notification& question) {
   node.shared_data->node_queries().answer(question, encode_fields(own_disk_answer(node)));
 }
 

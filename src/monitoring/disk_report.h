@@ -3,19 +3,19 @@
 
 #include "base/json_writer.h"
 #include "cluster/member/notification.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct MonitoringParts;
 
 // Writes the field "disk", which is null until the free space has been measured.
-void write_disk_use(Modules& node, JsonWriter& out);
+void write_disk_use(MonitoringParts& node, JsonWriter& out);
 
 // Leaves out members that don't answer in time or run a release before 0.5.0. If the reply can't
 // wait, as in MULTI, it lists only this node.
-void reply_with_disks(NodeContext& context);
+void reply_with_disks(ContextOf<MonitoringParts> context);
 
-void answer_disk_query(Modules& node, const member::Notification& question);
+void answer_disk_query(MonitoringParts& node, const member::Notification& question);
 
 }  // namespace quoris::server

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "admin/modules.h"
+#include "monitoring/parts.h"
 #include "server/stats/info_writer.h"
 #include "sites/journal/disk_backlog.h"
 #include "sites/journal/journal_client.h"
@@ -10,7 +10,7 @@
 
 namespace quoris::server {
 
-void write_journal_fields(Modules& node, uint64_t own_offset, InfoWriter& out) {
+void write_journal_fields(MonitoringParts& node, uint64_t own_offset, InfoWriter& out) {
   constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
   const store::JournalStatus journal = node.journal.last_status();
   const SourceStatus link = node.replicaof.status();

@@ -6,9 +6,9 @@
 namespace quoris::server {
 
 class InfoWriter;
-struct Modules;
+struct MonitoringParts;
 
 // Writes the fields from master_replid to those of the backlog.
-void write_journal_fields(Modules& node, uint64_t own_offset, InfoWriter& out);
+void write_journal_fields(MonitoringParts& node, uint64_t own_offset, InfoWriter& out);
 
 }  // namespace quoris::server

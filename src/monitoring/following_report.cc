@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "admin/modules.h"
 #include "monitoring/metric_writer.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 #include "monitoring/verdict/verdict.h"
 #include "sites/followers/followers.h"
@@ -20,17 +20,17 @@ std::string follower_address(const FollowerStatus& follower) {
   return format_host_port({.host = follower.host, .port = follower.port});
 }
 
-uint64_t follower_lag_bytes(Modules& node, const FollowerStatus& follower) {
+uint64_t follower_lag_bytes(MonitoringParts& node, const FollowerStatus& follower) {
   const uint64_t end = node.journal.last_status().end;
   return end - std::min(end, follower.acknowledged);
 }
 
-uint64_t follower_silence_s(Modules& /*node*/, const FollowerStatus& follower) {
+uint64_t follower_silence_s(MonitoringParts& /*node*/, const FollowerStatus& follower) {
   return follower.silent_s;
 }
 
 // Tools on one host share an address. Labels must be unique, so the worst of them counts.
-template <uint64_t (*kMeasure)(Modules&, const FollowerStatus&)>
+template <uint64_t (*kMeasure)(MonitoringParts&, const FollowerStatus&)>
 void write_follower_samples(const Scrape& scrape, MetricWriter& out) {
   std::map<std::string, uint64_t> worst;
   for (const FollowerStatus& follower : scrape.node.followers->list()) {
@@ -88,7 +88,7 @@ constexpr auto kFollowingMetrics = std::to_array<Metric>({
 
 std::span<const Metric> following_metrics() { return kFollowingMetrics; }
 
-void add_follower_conditions(Modules& node, Verdict& verdict) {
+void add_follower_conditions(MonitoringParts& node, Verdict& verdict) {
   constexpr uint64_t kSilenceMaxS = 10;
   constexpr uint64_t kLagMaxMiB = 256;
   for (const FollowerStatus& follower : node.followers->list()) {
@@ -105,7 +105,7 @@ void add_follower_conditions(Modules& node, Verdict& verdict) {
   }
 }
 
-void write_following_status(Modules& node, JsonWriter& out) {
+void write_following_status(MonitoringParts& node, JsonWriter& out) {
   out.name("followers");
   out.begin_array();
   for (const FollowerStatus& follower : node.followers->list()) {

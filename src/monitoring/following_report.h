@@ -13,8 +13,8 @@ struct Verdict;
 [[nodiscard]] std::span<const Metric> following_metrics();
 
 // Writes the members `followers` and `source`.
-void write_following_status(Modules& node, JsonWriter& out);
+void write_following_status(MonitoringParts& node, JsonWriter& out);
 
-void add_follower_conditions(Modules& node, Verdict& verdict);
+void add_follower_conditions(MonitoringParts& node, Verdict& verdict);
 
 }  // namespace quoris::server

@@ -4,14 +4,14 @@
 #include <array>
 #include <set>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/append_format.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "command/modules.h"
+#include "monitoring/cluster_reports.h"
 #include "monitoring/cluster_sections.h"
 #include "monitoring/follower_info.h"
+#include "monitoring/parts.h"
 #include "monitoring/search_info.h"
 #include "monitoring/table_report.h"
 #include "monitoring/transaction_info.h"
@@ -30,7 +30,7 @@
 namespace quoris::server {
 namespace {
 
-int64_t now_s(const Modules& node) { return node.runtime.now_us() / 1'000'000; }
+int64_t now_s(const MonitoringParts& node) { return node.runtime.now_us() / 1'000'000; }
 
 // As in Redis, the numbers are fixed: TCP, Unix socket, TLS.
 void add_listeners(const SettingValues& values, InfoWriter& out) {
@@ -41,7 +41,7 @@ void add_listeners(const SettingValues& values, InfoWriter& out) {
   if (values.tls_port != 0) out.line("listener2:name=tls{},port={}", binds, values.tls_port);
 }
 
-void write_server(Modules& node, ClientPort port, InfoWriter& out) {
+void write_server(MonitoringParts& node, ClientPort port, InfoWriter& out) {
   const HostFacts& host = node.runtime.host().facts();
   const int64_t uptime_s = now_s(node) - node.runtime.started_at_s();
   constexpr int64_t kLruClockMask = (1 << 24) - 1;
@@ -76,7 +76,7 @@ void write_server(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("quoris_node_id", node.runtime.node_id());
 }
 
-void add_client_keys(Modules& node, InfoWriter& out) {
+void add_client_keys(MonitoringParts& node, InfoWriter& out) {
   size_t subscribed = 0;
   size_t watching = 0;
   std::set<std::pair<DbIndex, std::string_view>> watched;
@@ -97,7 +97,7 @@ void add_client_keys(Modules& node, InfoWriter& out) {
   out.add("total_blocking_keys_on_nokey", own.of_groups + routed.of_groups);
 }
 
-void write_clients(Modules& node, InfoWriter& out) {
+void write_clients(MonitoringParts& node, InfoWriter& out) {
   const LastingStats& lasting = node.runtime.stats().lasting;
   out.add("connected_clients", node.connections.clients().count());
   out.add("cluster_connections", channel_of(node).connections);
@@ -135,7 +135,7 @@ void add_use(InfoWriter& out, const MemoryFigures& memory) {
   out.add("allocator_resident", allocator.resident);
 }
 
-void add_scripts(Modules& node, InfoWriter& out) {
+void add_scripts(MonitoringParts& node, InfoWriter& out) {
   const script::Engine* const engine = node.exec.scripts().engine_if_any();
   const size_t interpreter = engine == nullptr ? 0 : engine->interpreter_memory();
   const size_t texts = engine == nullptr ? 0 : engine->text_memory();
@@ -169,7 +169,7 @@ void add_ratios(InfoWriter& out, const MemoryFigures& memory) {
   out.add("mem_fragmentation_bytes", difference(memory.resident, memory.used));
 }
 
-void write_memory(Modules& node, InfoWriter& out) {
+void write_memory(MonitoringParts& node, InfoWriter& out) {
   const MemoryFigures memory = memory_figures(node);
   const HostFacts& host = node.runtime.host().facts();
   const SettingRow* policy = find_setting("maxmemory-policy");
@@ -206,7 +206,7 @@ void write_memory(Modules& node, InfoWriter& out) {
 
 // --- persistence, stats, replication ------------------------------------------------------------
 
-void add_loading(Modules& node, InfoWriter& out) {
+void add_loading(MonitoringParts& node, InfoWriter& out) {
   const Durability& durability = node.storage.durability();
   if (!durability.is_loading()) return;
   const auto progress = durability.load_progress();
@@ -244,7 +244,7 @@ void add_retention(const persistence::RetainedFiles& files, InfoWriter& out) {
   out.add("restore_retained_bytes", files.bytes());
 }
 
-void write_persistence(Modules& node, InfoWriter& out) {
+void write_persistence(MonitoringParts& node, InfoWriter& out) {
   const Durability& durability = node.storage.durability();
   const Saving::Figures saving = durability.saving().figures();
   const bool runs = durability.saving().is_running();
@@ -330,7 +330,7 @@ void add_event_loop(Runtime& runtime, InfoWriter& out) {
           turns_per_second == 0 ? 0 : stats.turn_cpu_rate.per_second() / turns_per_second);
 }
 
-void add_own_stats(Modules& node, InfoWriter& out) {
+void add_own_stats(MonitoringParts& node, InfoWriter& out) {
   const NodeStats& stats = node.runtime.stats();
   out.add("evicted_scripts", stats.evicted_scripts);
   out.add("client_query_buffer_limit_disconnections", stats.query_buffer_limit_disconnections);
@@ -360,7 +360,7 @@ void add_defragmentation(const Defragmentation& defragmentation, InfoWriter& out
   out.add("current_active_defrag_time", defragmentation.current_ns() / 1'000'000);
 }
 
-void write_stats(Modules& node, InfoWriter& out) {
+void write_stats(MonitoringParts& node, InfoWriter& out) {
   const NodeStats& stats = node.runtime.stats();
   add_traffic(out, stats, node.followers->stats());
   out.add("expired_keys", stats.keyspace.expired);
@@ -396,7 +396,7 @@ void write_stats(Modules& node, InfoWriter& out) {
   add_own_stats(node, out);
 }
 
-void write_replication(Modules& node, ClientPort port, InfoWriter& out) {
+void write_replication(MonitoringParts& node, ClientPort port, InfoWriter& out) {
   const Replicaof& replica = node.replicaof;
   write_role_fields(node, port, out);
   if (requires_replicas(node.runtime.values()))
@@ -416,7 +416,7 @@ void write_replication(Modules& node, ClientPort port, InfoWriter& out) {
   out.add(Aliased{"tombstones", "remembered_removals"}, replicas.tombstones);
 }
 
-void write_cpu(Modules& node, InfoWriter& out) {
+void write_cpu(MonitoringParts& node, InfoWriter& out) {
   const CpuUsage usage = node.runtime.host().cpu_usage();
   out.add_seconds("used_cpu_sys", usage.process.system_us);
   out.add_seconds("used_cpu_user", usage.process.user_us);
@@ -426,7 +426,7 @@ void write_cpu(Modules& node, InfoWriter& out) {
   out.add_seconds("used_cpu_user_main_thread", usage.thread.user_us);
 }
 
-void write_modules(Modules& /*node*/, InfoWriter& out) {
+void write_modules(MonitoringParts& /*node*/, InfoWriter& out) {
   for (const command::BuiltinModule& each : command::builtin_modules()) {
     out.line("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]", each.name,
              each.version);
@@ -435,7 +435,7 @@ void write_modules(Modules& /*node*/, InfoWriter& out) {
 
 // --- figures by command and by error ------------------------------------------------------------
 
-void write_commandstats(Modules& node, InfoWriter& out) {
+void write_commandstats(MonitoringParts& node, InfoWriter& out) {
   for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
     const CommandStats& stats = node.runtime.stats().commands[index];
     // The parts of a split command take time on nodes that don't count it.
@@ -448,13 +448,13 @@ void write_commandstats(Modules& node, InfoWriter& out) {
   }
 }
 
-void write_errorstats(Modules& node, InfoWriter& out) {
+void write_errorstats(MonitoringParts& node, InfoWriter& out) {
   for (const auto& [code, count] : node.runtime.stats().error_codes) {
     out.line("errorstat_{}:count={}", code, count);
   }
 }
 
-void write_latencystats(Modules& node, InfoWriter& out) {
+void write_latencystats(MonitoringParts& node, InfoWriter& out) {
   for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
     const CommandStats& stats = node.runtime.stats().commands[index];
     if (!stats.latency || stats.latency->count() == 0) continue;
@@ -468,11 +468,10 @@ void write_latencystats(Modules& node, InfoWriter& out) {
   }
 }
 
-void write_keyspace(Modules& node, ClientPort port, InfoWriter& out) {
-  const bool is_whole =
-      node.cluster_admin != nullptr && node.cluster_admin->keyspace().is_shown(port);
+void write_keyspace(MonitoringParts& node, ClientPort port, InfoWriter& out) {
+  const bool is_whole = node.reports != nullptr && node.reports->keyspace.is_shown(port);
   for (const ShownDatabase& database :
-       is_whole ? node.cluster_admin->keyspace().databases() : shown_databases(node)) {
+       is_whole ? node.reports->keyspace.databases() : shown_databases(node)) {
     out.line("db{}:keys={},expires={},avg_ttl={}", database.number, database.totals.keys,
              database.totals.expiring, database.totals.mean_ttl_ms);
   }
@@ -538,7 +537,8 @@ bool asks_for_keyspace(std::span<const std::string_view> names) {
                       names);
 }
 
-std::string info_text(Modules& node, ClientPort port, std::span<const std::string_view> names) {
+std::string info_text(MonitoringParts& node, ClientPort port,
+                      std::span<const std::string_view> names) {
   std::string text;
   InfoWriter out(text);
   for (const InfoSection& section : info_sections()) {

@@ -14,16 +14,16 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 struct InfoSection {
   std::string_view name;       // as an argument of INFO
   std::string_view title;      // as the reply shows it
   bool by_default = true;      // part of INFO without arguments
   bool needs_cluster = false;  // a node that runs alone has no such section
-  void (*write)(Modules& node, InfoWriter& out) = nullptr;
+  void (*write)(MonitoringParts& node, InfoWriter& out) = nullptr;
   // Replaces `write` in a section that depends on the client's port.
-  void (*write_for_port)(Modules& node, ClientPort port, InfoWriter& out) = nullptr;
+  void (*write_for_port)(MonitoringParts& node, ClientPort port, InfoWriter& out) = nullptr;
 };
 
 // In the order in which INFO shows them.
@@ -32,7 +32,7 @@ struct InfoSection {
 [[nodiscard]] bool asks_for_keyspace(std::span<const std::string_view> names);
 
 // What INFO with these section names answers, whatever their case and order.
-[[nodiscard]] std::string info_text(Modules& node, ClientPort port,
+[[nodiscard]] std::string info_text(MonitoringParts& node, ClientPort port,
                                     std::span<const std::string_view> names);
 
 }  // namespace quoris::server

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <array>
 
-#include "admin/modules.h"
 #include "base/units.h"
 #include "monitoring/metric_writer.h"
 #include "monitoring/metrics.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 #include "sentinel/client_role.h"
 #include "server/settings/client_port.h"
@@ -21,7 +21,7 @@ double uptime_s(const Scrape& scrape) {
 }
 
 void write_instance(const Scrape& scrape, MetricWriter& out) {
-  const Modules& node = scrape.node;
+  const MonitoringParts& node = scrape.node;
   const HostFacts& host = scrape.node.runtime.host().facts();
   const std::string policy =
       format_setting(*find_setting("maxmemory-policy"), node.runtime.values());

@@ -31,7 +31,7 @@ void write_metric_alias(Metric metric, const Scrape& scrape, MetricWriter& out) 
 
 }  // namespace
 
-std::string metrics_text(Modules& node) {
+std::string metrics_text(MonitoringParts& node) {
   const Scrape scrape = scrape_node(node);
   std::string text;
   MetricWriter out(text);

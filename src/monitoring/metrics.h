@@ -16,7 +16,7 @@
 namespace quoris::server {
 
 class MetricWriter;
-struct Modules;
+struct MonitoringParts;
 struct Scrape;
 
 enum class MetricKind : uint8_t { gauge, counter, histogram };
@@ -46,6 +46,6 @@ template <class Number>
 [[nodiscard]] std::span<const Metric> node_metrics();
 [[nodiscard]] std::span<const Metric> cluster_metrics();
 
-[[nodiscard]] std::string metrics_text(Modules& node);
+[[nodiscard]] std::string metrics_text(MonitoringParts& node);
 
 }  // namespace quoris::server

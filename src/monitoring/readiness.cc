@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
+#include "monitoring/parts.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "server/exec/scripts/script_run.h"
 #include "view/failures.h"
@@ -25,12 +25,12 @@ bool is_silent_or_stopping(const member::Member& cluster, NodeNumber peer) {
 
 }  // namespace
 
-std::string why_not_live(Modules& node) {
+std::string why_not_live(MonitoringParts& node) {
   const ScriptRun* const script = node.exec.scripts().running();
   return script != nullptr && script->is_stuck() ? "a script has passed script-time-limit" : "";
 }
 
-std::string why_not_ready(Modules& node) {
+std::string why_not_ready(MonitoringParts& node) {
   const RaisedConditions found = node_conditions(node);
   for (const auto& [condition, detail] : found.all()) {
     const ConditionRow& row = condition_row(condition);
@@ -39,7 +39,7 @@ std::string why_not_ready(Modules& node) {
   return {};
 }
 
-std::string why_not_ok_to_stop(Modules& node) {
+std::string why_not_ok_to_stop(MonitoringParts& node) {
   ClusterView view = cluster_view(node);
   const topology::ClusterMap& map = view.map();
   const topology::Member* const own = map.find(view.self);

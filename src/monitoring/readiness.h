@@ -5,16 +5,16 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 // Whether the node can serve again without a restart.
-[[nodiscard]] std::string why_not_live(Modules& node);
+[[nodiscard]] std::string why_not_live(MonitoringParts& node);
 
 // Whether load balancers should send clients to this node, and whether a rolling update may take
 // the next node away.
-[[nodiscard]] std::string why_not_ready(Modules& node);
+[[nodiscard]] std::string why_not_ready(MonitoringParts& node);
 
 // Whether the other members keep every majority without this node. A node without peers may stop.
-[[nodiscard]] std::string why_not_ok_to_stop(Modules& node);
+[[nodiscard]] std::string why_not_ok_to_stop(MonitoringParts& node);
 
 }  // namespace quoris::server

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/json_writer.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
 #include "sites/followers/followers.h"
 #include "sites/replicaof/replicaof.h"
@@ -45,7 +45,7 @@ float remote_ops_per_s(const member::Member& cluster) {
   return static_cast<float>(sum);
 }
 
-FollowingView following_view(Modules& node) {
+FollowingView following_view(MonitoringParts& node) {
   FollowingView view{.self = shown_name(node),
                      .full_syncs_served = node.followers->stats().full_syncs};
   for (const FollowerStatus& follower : node.followers->list()) {
@@ -59,7 +59,7 @@ FollowingView following_view(Modules& node) {
 
 }  // namespace
 
-Recorder::Recorder(Modules& node) : node_(node), samples_(kSamplesMax) {}
+Recorder::Recorder(MonitoringParts& node) : node_(node), samples_(kSamplesMax) {}
 
 void Recorder::tick(uint64_t now_ns) {
   now_ns_ = now_ns;

@@ -17,7 +17,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 class Recorder {
  public:
@@ -25,7 +25,7 @@ class Recorder {
   static constexpr size_t kSamplesMax = 3'600 / kSampleSeconds;
 
   // `node` outlives this.
-  explicit Recorder(Modules& node);
+  explicit Recorder(MonitoringParts& node);
 
   // Called `hz` times a second with the monotonic time.
   void tick(uint64_t now_ns);
@@ -63,7 +63,7 @@ class Recorder {
   [[nodiscard]] Totals read_totals() const;
   void add_own_event(EventKind kind, uint64_t count = 0);
 
-  Modules& node_;
+  MonitoringParts& node_;
   uint64_t now_ns_ = 0;
   uint64_t next_second_ns_ = 0;
 

@@ -1,13 +1,13 @@
 #include "monitoring/scrape.h"
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
 
 namespace quoris::server {
 namespace {
 
-void look_at_cluster(Modules& node, Scrape& scrape) {
+void look_at_cluster(MonitoringParts& node, Scrape& scrape) {
   const member::Member* const cluster = node.runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return;
   scrape.is_member = true;
@@ -31,7 +31,7 @@ std::string Scrape::name_of(NodeNumber member) const {
   return found == nullptr ? std::string() : found->name;
 }
 
-Scrape scrape_node(Modules& node) {
+Scrape scrape_node(MonitoringParts& node) {
   Scrape scrape{.node = node, .stats = node.runtime.stats()};
   scrape.memory = memory_figures(node);
   if (node.storage.durability().log() != nullptr)

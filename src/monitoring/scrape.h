@@ -17,10 +17,10 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 struct Scrape {
-  Modules& node;
+  MonitoringParts& node;
   const NodeStats& stats;
   MemoryFigures memory{};
   persistence::LogFigures log{};
@@ -46,6 +46,6 @@ struct Scrape {
   [[nodiscard]] std::string name_of(NodeNumber member) const;
 };
 
-[[nodiscard]] Scrape scrape_node(Modules& node);
+[[nodiscard]] Scrape scrape_node(MonitoringParts& node);
 
 }  // namespace quoris::server

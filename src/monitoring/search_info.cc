@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "admin/modules.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 #include "server/storage/indexing.h"
 #include "server/storage/storage.h"
@@ -27,7 +27,7 @@ struct SearchStats {
   uint64_t cursors = 0;
 };
 
-SearchStats search_stats_of(Modules& node) {
+SearchStats search_stats_of(MonitoringParts& node) {
   const search::Engine& engine = node.storage.indexing().engine();
   const search::EngineStatus status = engine.status();
   SearchStats stats{.indexes = status.indexes.size(),
@@ -97,7 +97,7 @@ constexpr auto kSearchMetrics = [] {
 
 }  // namespace
 
-void write_search_section(Modules& node, InfoWriter& out) {
+void write_search_section(MonitoringParts& node, InfoWriter& out) {
   const SearchStats stats = search_stats_of(node);
   for (const SearchField& field : kSearchFields) {
     out.add(field.metric.name.substr(field.metric.name.find('_') + 1), stats.*field.value);

@@ -9,9 +9,9 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
-void write_search_section(Modules& node, InfoWriter& out);
+void write_search_section(MonitoringParts& node, InfoWriter& out);
 
 [[nodiscard]] std::span<const Metric> search_metrics();
 

@@ -4,7 +4,6 @@
 #include <array>
 #include <optional>
 
-#include "admin/modules.h"
 #include "base/json_writer.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -14,6 +13,7 @@
 #include "cluster/topology/split_policy.h"
 #include "monitoring/disk_report.h"
 #include "monitoring/following_report.h"
+#include "monitoring/parts.h"
 #include "monitoring/recorder.h"
 #include "monitoring/verdict/verdict_report.h"
 #include "routing/shared_data.h"
@@ -32,7 +32,7 @@ constexpr size_t kCommandBytesMax = 512;
 
 // Whatever the whole report is made of, looked at once.
 struct Look {
-  Modules& node;
+  MonitoringParts& node;
   Session* requester;  // null: see status_text()
   ClusterView view;
   PlanStatus plan;  // of a node that is no member: its details alone
@@ -49,7 +49,7 @@ struct Look {
   }
 };
 
-Look look_at(Modules& node, Session* requester) {
+Look look_at(MonitoringParts& node, Session* requester) {
   Look look{.node = node,
             .requester = requester,
             .view = cluster_view(node),
@@ -215,7 +215,7 @@ void write_levels(const LevelCounts& counts, JsonWriter& out) {
   out.number("uncertain", uncertain);
 }
 
-void write_latency(Modules& node, JsonWriter& out) {
+void write_latency(MonitoringParts& node, JsonWriter& out) {
   const Histogram latest = node.runtime.stats().recent_latency.latest(client_latency(node));
   const auto percentile = [&](double share) -> std::optional<double> {
     if (latest.count() == 0) return std::nullopt;
@@ -260,7 +260,7 @@ void write_upkeep(const Look& look, JsonWriter& out) {
   out.number("keys_repaired", replicas.total.keys_repaired);
 }
 
-void write_log(Modules& node, JsonWriter& out) {
+void write_log(MonitoringParts& node, JsonWriter& out) {
   const Durability& durability = node.storage.durability();
   const persistence::AppendLog* const log = durability.log();
   out.name("log");
@@ -273,7 +273,7 @@ void write_log(Modules& node, JsonWriter& out) {
 }
 
 void write_figures(const Look& look, JsonWriter& out) {
-  Modules& node = look.node;
+  MonitoringParts& node = look.node;
   const NodeStats& stats = node.runtime.stats();
   out.name("stats");
   out.begin_object();
@@ -336,7 +336,7 @@ void write_hot(const Look& look, JsonWriter& out) {
 
 }  // namespace
 
-std::string status_text(Modules& node, Session* requester) {
+std::string status_text(MonitoringParts& node, Session* requester) {
   const Look look = look_at(node, requester);
   std::string text;
   JsonWriter out(text);

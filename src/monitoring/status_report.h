@@ -8,10 +8,10 @@
 namespace quoris::server {
 
 class Session;
-struct Modules;
+struct MonitoringParts;
 
 // As `asker` may see it: whoever may not run SLOWLOG GET sees no slow commands. Null: somebody who
 // looks from outside, and may see all; the node stays as it was.
-[[nodiscard]] std::string status_text(Modules& node, Session* requester);
+[[nodiscard]] std::string status_text(MonitoringParts& node, Session* requester);
 
 }  // namespace quoris::server

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <array>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
+#include "monitoring/cluster_reports.h"
 #include "monitoring/metric_writer.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/search/search_calls.h"
 #include "server/storage/indexing.h"
 #include "sites/followers/followers.h"
@@ -21,7 +22,7 @@ namespace quoris::server {
 namespace {
 
 // Logs and caches keep their entries, so their idle size is their limit.
-void report_logs_and_caches(Modules& node, TableSizes& tables) {
+void report_logs_and_caches(MonitoringParts& node, TableSizes& tables) {
   const SettingValues& values = node.runtime.values();
   tables.add("acl_log", node.exec.rights().log().entries().size(),
              static_cast<uint64_t>(values.acllog_max_len));
@@ -50,7 +51,7 @@ constexpr auto kTableMetrics = std::to_array<Metric>({
 
 }  // namespace
 
-TableSizes table_sizes(Modules& node) {
+TableSizes table_sizes(MonitoringParts& node) {
   TableSizes tables;
   Clients& clients = node.connections.clients();
   const auto outer = std::ranges::count(clients.all(), false, &Session::is_inner);
@@ -76,14 +77,14 @@ TableSizes table_sizes(Modules& node) {
   node.tracer.report_tables(tables);
   if (node.shared_data != nullptr) {
     node.shared_data->report_tables(tables);
-    node.cluster_admin->monitor().report_tables(tables);
-    node.cluster_admin->master_queries().report_tables(tables);
-    node.cluster_admin->sentinel_port().report_tables(tables);
+    node.reports->monitor.report_tables(tables);
+    node.sentinel->queries.report_tables(tables);
+    node.sentinel->port.report_tables(tables);
   }
   return tables;
 }
 
-void write_tables_section(Modules& node, InfoWriter& out) {
+void write_tables_section(MonitoringParts& node, InfoWriter& out) {
   const TableSizes tables = table_sizes(node);
   for (const auto& [name, table] : tables.all()) {
     out.line("table_{}:size={},idle={}", name, table.size, table.idle);

@@ -9,9 +9,9 @@
 
 namespace quoris::server {
 
-[[nodiscard]] TableSizes table_sizes(Modules& node);
+[[nodiscard]] TableSizes table_sizes(MonitoringParts& node);
 
-void write_tables_section(Modules& node, InfoWriter& out);
+void write_tables_section(MonitoringParts& node, InfoWriter& out);
 [[nodiscard]] std::span<const Metric> table_metrics();
 
 }  // namespace quoris::server

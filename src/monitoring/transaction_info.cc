@@ -4,8 +4,8 @@
 #include <array>
 #include <string_view>
 
-#include "admin/modules.h"
 #include "cluster/member/replication.h"
+#include "monitoring/parts.h"
 #include "monitoring/scrape.h"
 #include "server/runtime/runtime.h"
 
@@ -90,7 +90,7 @@ constexpr auto kTransactionMetrics = [] {
 
 }  // namespace
 
-void write_transactions_section(Modules& node, InfoWriter& out) {
+void write_transactions_section(MonitoringParts& node, InfoWriter& out) {
   const member::Replication* const replication = node.runtime.replication();
   const TransactionStats stats =
       replication == nullptr ? TransactionStats() : replication->transaction_stats();

@@ -8,9 +8,9 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
-void write_transactions_section(Modules& node, InfoWriter& out);
+void write_transactions_section(MonitoringParts& node, InfoWriter& out);
 
 [[nodiscard]] std::span<const Metric> transaction_metrics();
 

@@ -9,10 +9,12 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "config/map_watch.h"
+#include "monitoring/cluster_reports.h"
 #include "monitoring/recorder.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/search/search_calls.h"
 #include "server/storage/indexing.h"
@@ -64,16 +66,7 @@ Node::Node(const Parts& parts)
       followers_(std::make_unique<Followers>(
           FullCopies::Parts{runtime_, storage_, exec_.exports(), *journal_, *replicaof_},
           connections_)),
-      modules_{.runtime = runtime_,
-               .storage = storage_,
-               .connections = connections_,
-               .exec = exec_,
-               .tracer = *tracer_,
-               .journal = *journal_,
-               .replicaof = *replicaof_,
-               .jobs = *jobs_,
-               .cluster_replies = cluster_replies_,
-               .control = *this},
+      modules_(assemble_modules()),
       recorder_(std::make_unique<Recorder>(modules_)),
       failover_(std::make_unique<Failover>(modules_)) {
   modules_.failover = failover_.get();
@@ -91,7 +84,12 @@ Node::Node(const Parts& parts)
     shared_data_ = std::make_unique<SharedData>(runtime_, storage_, connections_, exec_,
                                                 *parts.cluster, *tracer_);
     cluster_admin_ = std::make_unique<ClusterAdmin>(modules_, *parts.cluster, *shared_data_);
+    sentinel_ = std::make_unique<Sentinel>(modules_, *parts.cluster);
+    cluster_reports_ = std::make_unique<ClusterReports>(modules_, *parts.cluster);
     modules_.map_watch = map_watch_.get();
+    modules_.moves = &map_watch_->moves;
+    modules_.sentinel = sentinel_.get();
+    modules_.reports = cluster_reports_.get();
     modules_.cluster_admin = cluster_admin_.get();
   }
   runtime_.refresh_time();
@@ -102,6 +100,14 @@ Node::Node(const Parts& parts)
   storage_.note_startup_memory();
   tick();
   expire_slice(TimeShare(runtime_.env().clock, last_turn_cpu_ns_));
+}
+
+Modules Node::assemble_modules() {
+  const NodeView view{runtime_, storage_, connections_, exec_, *this};
+  const SentinelParts sentinel{view, *this, *journal_, *replicaof_};
+  const SwitchoverParts switchover{sentinel, *jobs_};
+  const MonitoringParts monitoring{switchover, *tracer_};
+  return {monitoring, cluster_replies_, *this};
 }
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
@@ -169,9 +175,18 @@ void Node::on_close(Session& session) {
 // --- the turn ---------------------------------------------------------------------------------
 
 void Node::run_turn() {
-  Clients& clients = connections_.clients();
   if (!wants_turn()) return;
   QUORIS_ASSERT(!in_turn_);
+  Turn turn = apply_cluster_state();
+  run_requests(turn);
+  publish_effects(turn);
+  send_replies();
+  note_turn();
+  in_turn_ = false;
+}
+
+// Comes first, so that all requests of the turn see the same time, settings, users and role.
+inline Node::Turn Node::apply_cluster_state() {
   if (runtime_.is_newcomer()) [[unlikely]]
     look_for_cluster();
   update_formation_gate();
@@ -187,37 +202,51 @@ void Node::run_turn() {
   if (runtime_.is_merging()) [[unlikely]]
     look_for_merge();
   const bool may_run = runtime_.gate().allows(GateAction::run_requests);
-  if (shared != nullptr && may_run) shared->receive(*cluster_admin_);
-  const bool hands_over = runtime_.is_merging() && shared != nullptr && may_run;
-  if (hands_over) [[unlikely]]
-    shared->key_merge().go_on();
-  if (replicaof_->wants_turn() && may_run) [[unlikely]]
+  return {.may_run = may_run, .shared = may_run ? shared : nullptr};
+}
+
+// Work that is already under way goes before new commands: the messages of other nodes, the
+// stream of a source, and paused queries. The data path runs last, with all that was submitted.
+inline void Node::run_requests(Turn& turn) {
+  if (turn.shared != nullptr) turn.shared->receive(*cluster_admin_);
+  turn.merges_keys = runtime_.is_merging() && turn.shared != nullptr;
+  if (turn.merges_keys) [[unlikely]]
+    turn.shared->key_merge().go_on();
+  if (replicaof_->wants_turn() && turn.may_run) [[unlikely]]
     replicaof_->run_turn();
   if (runtime_.gate().has(GateReason::stale)) [[unlikely]]
     replicaof_->update_gate();
-  if (exec_.search().paused() > 0 && may_run) [[unlikely]]
+  if (exec_.search().paused() > 0 && turn.may_run) [[unlikely]]
     exec_.search().loop().run(storage_.indexing());
-  if (may_run) exec_.command_batches().run();
-  if (shared != nullptr && may_run) shared->run();
+  if (turn.may_run) exec_.command_batches().run();
+  if (turn.shared != nullptr) turn.shared->run();
+}
+
+// The outbox hands the turn's mutations to the log and the replicas in one batch. The calls after
+// it need those mutations to be in the log.
+inline void Node::publish_effects(const Turn& turn) {
   function_journal_->update();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
   journal_->poll();
-  if (shared != nullptr && may_run) shared->split_progress().end_turn();
+  if (turn.shared != nullptr) turn.shared->split_progress().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();
   if (exec_.tracking().is_on()) [[unlikely]]
     exec_.tracking().end_turn();
-  if (hands_over) [[unlikely]]
-    shared->key_merge().end_turn();
+  if (turn.merges_keys) [[unlikely]]
+    turn.shared->key_merge().end_turn();
+}
+
+// Writes once to each client. Indexing comes after that, so that no reply waits for it.
+inline void Node::send_replies() {
+  Clients& clients = connections_.clients();
   // CLIENT KILL is answered only when the connections that it closes are closed.
   if (clients.has_closed()) clients.reap();
   connections_.replies().flush();
   connections_.client_memory().shed_excess();
   if (clients.has_closed()) clients.reap();
   storage_.indexing().end_turn();
-  note_turn();
-  in_turn_ = false;
 }
 
 bool Node::wants_turn() const {
@@ -266,6 +295,16 @@ void Node::settings_changed() {
     for (CommandStats& stats : runtime_.stats().commands) stats.latency.reset();
   }
 }
+
+void Node::apply_changed_map() {
+  map_watch_->settings.refresh();
+  map_watch_->functions.refresh();
+  map_watch_->users.refresh();
+}
+
+NodeNumber Node::shown_master() { return sentinel_->handover.master(); }
+
+bool Node::is_unavailable() { return has_unavailable_condition(modules_); }
 
 void Node::reset_stats() {
   NodeStats& stats = runtime_.stats();

@@ -1,10 +1,8 @@
 // Node: a database node without its edge. Assembles the modules, runs turns and timers, starts
-// and stops. Nothing else in src/server includes this.
+// and stops. No other module of the server includes this.
 //
 // Driven from outside: Clients takes connections, their handlers bring bytes, run_turn() executes
 // what has come. Runs over libuv and in the simulator alike, from the same Env.
-// One turn: execute what all clients have sent, hand the effects to the outbox's listeners once,
-// then write once per client.
 //
 // Invariants: nothing executes outside run_turn() and timers. All limits stand in the settings.
 // Start reading at run_turn().
@@ -30,6 +28,8 @@ class FunctionJournal;
 
 class Node final : public TurnHandler,
                    public NodeControl,
+                   public ViewOwner,
+                   private SentinelOwner,
                    private StorageOwner,
                    private SessionOwner {
  public:
@@ -61,8 +61,12 @@ class Node final : public TurnHandler,
   // --- NodeControl ------------------------------------------------------------------------------
   void shutdown(const Shutdown& how, std::function<void()> failed) override;
   bool abort_shutdown() override;
-  void settings_changed() override;
   void reset_stats() override;
+
+  // --- ViewOwner --------------------------------------------------------------------------------
+  void settings_changed() override;
+  void apply_changed_map() override;
+  [[nodiscard]] NodeNumber shown_master() override;
 
   // --- modules ----------------------------------------------------------------------------------
   [[nodiscard]] Runtime& runtime() { return runtime_; }
@@ -79,6 +83,9 @@ class Node final : public TurnHandler,
   [[nodiscard]] Modules& modules() { return modules_; }
 
  private:
+  // --- SentinelOwner ----------------------------------------------------------------------------
+  [[nodiscard]] bool is_unavailable() override;
+
   // --- StorageOwner -----------------------------------------------------------------------------
   void prepare(persistence::Recovery::Options& recovery) override;
   void data_is_ready() override;
@@ -102,6 +109,20 @@ class Node final : public TurnHandler,
 
   void on_close(Session& session) override;
 
+  // --- the phases of a turn, in their order -----------------------------------------------------
+  // What the later phases of a turn may do. It is decided once, so that they agree.
+  struct Turn {
+    bool may_run = false;          // the write gate lets requests run
+    SharedData* shared = nullptr;  // null unless they may run on replicated data
+    bool merges_keys = false;      // set by run_requests()
+  };
+
+  [[nodiscard]] Turn apply_cluster_state();
+  void run_requests(Turn& turn);
+  void publish_effects(const Turn& turn);
+  void send_replies();
+
+  [[nodiscard]] Modules assemble_modules();
   void look_for_cluster();
   void update_formation_gate();
   void look_for_merge();
@@ -131,10 +152,12 @@ class Node final : public TurnHandler,
   std::unique_ptr<FunctionJournal> function_journal_;
   std::unique_ptr<DiskBacklog> disk_backlog_;
   ClusterReplies cluster_replies_;
-  // These three are null where the node runs alone.
+  // These five are null where the node runs alone.
   std::unique_ptr<MapWatch> map_watch_;
   std::unique_ptr<SharedData> shared_data_;
   std::unique_ptr<ClusterAdmin> cluster_admin_;
+  std::unique_ptr<Sentinel> sentinel_;
+  std::unique_ptr<ClusterReports> cluster_reports_;
   std::unique_ptr<Replicaof> replicaof_;
   std::unique_ptr<Jobs> jobs_;
   std::unique_ptr<Followers> followers_;

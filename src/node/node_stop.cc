@@ -1,11 +1,11 @@
 // Node: the end: SHUTDOWN and signals.
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
 #include "base/fault_point.h"
 #include "cluster/member/member.h"
 #include "node/node.h"
 #include "routing/shared_data.h"
+#include "sentinel/sentinel.h"
 #include "server/connection/dismissal.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/graph_cache_file.h"
@@ -23,7 +23,7 @@ void Node::shutdown(const Shutdown& how, std::function<void()> failed) {
   drain.cancel();
   // The drain comes first, so that the last snapshot includes the writes made during it.
   if (how.now || !drain.begin([this, how] { begin_stop(how); })) return begin_stop(how);
-  if (shared_data() != nullptr) cluster_admin_->master_switches().resign();
+  if (shared_data() != nullptr) sentinel_->switches.resign();
 }
 
 void Node::begin_stop(const Shutdown& how) {
@@ -110,7 +110,7 @@ bool Node::abort_shutdown() {
 void Node::leave(bool now) {
   if (now || shared_data() == nullptr) return say_good_bye();
   runtime_.enter(StopPhase::handing_over);
-  cluster_admin_->master_switches().resign();
+  sentinel_->switches.resign();
   shared_data_->replication().leave([this] { dismiss_clients(); });
 }
 
@@ -127,7 +127,7 @@ void Node::dismiss_clients() {
 
 // Subscribers go last, because they may be waiting for +switch-master.
 void Node::dismiss_subscribers() {
-  cluster_admin_->master_switches().announce_exit();
+  sentinel_->switches.announce_exit();
   Clients& clients = connections_.clients();
   for (Session* const session : clients.all()) clients.dismiss(*session);
   clients.dismissal().await_exit([this] { say_good_bye(); });

@@ -3,8 +3,8 @@
 #include <deque>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
 #include "base/join_strings.h"
+#include "sentinel/sentinel.h"
 #include "server/settings/special_settings.h"
 
 namespace quoris::program {
@@ -53,13 +53,12 @@ void Ports::tell_http() const {
 
 Status Ports::open_cluster_listeners(const SettingValues& values) {
   if (context_.node.runtime().cluster() == nullptr) return ok();
-  const ClusterListener::Context context{
-      .loop = context_.loop,
-      .timers = context_.timers,
-      .encryption = context_.encryption,
-      .clients = context_.node.connections().clients(),
-      .sentinel = context_.node.modules().cluster_admin->sentinel_port(),
-      .log = context_.node.runtime().log()};
+  const ClusterListener::Context context{.loop = context_.loop,
+                                         .timers = context_.timers,
+                                         .encryption = context_.encryption,
+                                         .clients = context_.node.connections().clients(),
+                                         .sentinel = context_.node.modules().sentinel->port,
+                                         .log = context_.node.runtime().log()};
   for (const ClusterListener::Kind& kind : ClusterListener::configured(values)) {
     cluster_listeners_.emplace_back(context, kind,
                                     context_.encryption.client_terms(kAnswerToPlain));

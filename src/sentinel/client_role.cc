@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <vector>
 
-#include "admin/modules.h"
-#include "base/conditions/table.h"
 #include "cluster/member/member.h"
-#include "monitoring/verdict/node_conditions.h"
 #include "routing/shared_data.h"
 #include "sentinel/member_offsets.h"
+#include "sentinel/parts.h"
 #include "server/stats/info_writer.h"
 #include "sites/followers/followers.h"
 #include "sites/journal/journal_client.h"
@@ -18,25 +16,21 @@
 namespace quoris::server {
 namespace {
 
-bool has_sentinel_roles(Modules& node, ClientPort port) {
+bool has_sentinel_roles(SentinelParts& node, ClientPort port) {
   return node.runtime.values().sentinel_port != 0 && node.runtime.cluster() != nullptr &&
          node.runtime.client_mode(port) != ClusterClientMode::slots;
 }
 
-bool can_serve_clients(Modules& node) {
+bool can_serve_clients(SentinelParts& node) {
   // A standalone node answers as Redis does, and a founder only delays its first commands.
   if (node.runtime.cluster() == nullptr || node.runtime.gate().has(GateReason::founding))
     return true;
   if (node.shared_data != nullptr && node.shared_data->isolation().is_isolated()) return false;
-  const RaisedConditions conditions = node_conditions(node);
-  return std::ranges::none_of(conditions.all(), [](const auto& raised) {
-    const ConditionRow& row = condition_row(raised.first);
-    return row.is_unready && row.is_unavailable;
-  });
+  return !node.sentinel_owner.is_unavailable();
 }
 
 // Not `slave`, which tools and scripts from before `site_role` take for a demoted site.
-std::string_view writer_role(Modules& node) {
+std::string_view writer_role(SentinelParts& node) {
   return can_serve_clients(node) ? "master" : "unavailable";
 }
 
@@ -45,7 +39,7 @@ struct MasterLink {
   bool is_up = false;
 };
 
-MasterLink link_to_announced_master(Modules& node) {
+MasterLink link_to_announced_master(SentinelParts& node) {
   const member::Member& cluster = *node.runtime.cluster();
   const NodeNumber number = sole_master(node);
   if (number == topology::kNoNode || number == cluster.number()) return {};
@@ -59,7 +53,7 @@ struct MemberReplica : MemberOffset {
 };
 
 // Returns the members that this node lists as its replicas. A silent one stays until it is down.
-std::vector<MemberReplica> member_replicas(Modules& node, ClientPort port) {
+std::vector<MemberReplica> member_replicas(SentinelParts& node, ClientPort port) {
   if (!has_sentinel_roles(node, port) || reports_replica_role(node, port)) return {};
   const member::Member& cluster = *node.runtime.cluster();
   MemberOffsets offsets = member_offsets(node);
@@ -71,7 +65,7 @@ std::vector<MemberReplica> member_replicas(Modules& node, ClientPort port) {
   return replicas;
 }
 
-void write_member_link(Modules& node, InfoWriter& out) {
+void write_member_link(SentinelParts& node, InfoWriter& out) {
   const MasterLink link = link_to_announced_master(node);
   const uint64_t offset = own_member_offset(node);
   out.add("master_host", link.master.host);
@@ -88,7 +82,7 @@ void write_member_link(Modules& node, InfoWriter& out) {
 }
 
 // Returns how many replicas WAIT can report: all of a partition's, or else a majority of them.
-size_t waitable_replicas(Modules& node) {
+size_t waitable_replicas(SentinelParts& node) {
   const topology::ClusterMap& map = node.runtime.cluster()->map();
   bool are_all_in_sync = std::ranges::all_of(
       node.shared_data->replication().peer_progress(),
@@ -104,14 +98,14 @@ size_t waitable_replicas(Modules& node) {
 }
 
 // Redisson sends WAIT for this many replicas behind each lock. WAIT counts no spare or follower.
-size_t connected_slaves(Modules& node, ClientPort port, size_t followers, size_t members) {
+size_t connected_slaves(SentinelParts& node, ClientPort port, size_t followers, size_t members) {
   if (!has_sentinel_roles(node, port) || node.shared_data == nullptr || node.replicaof.is_active())
     return followers + members;
   return std::min(members, waitable_replicas(node));
 }
 
 // Followers come first, so that their numbers don't depend on the node that is asked.
-void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
+void write_slave_lines(SentinelParts& node, ClientPort port, InfoWriter& out) {
   const std::vector<FollowerStatus> followers = node.followers->list();
   const std::vector<MemberReplica> members = member_replicas(node, port);
   out.add("connected_slaves", connected_slaves(node, port, followers.size(), members.size()));
@@ -131,7 +125,7 @@ void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
   }
 }
 
-void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply) {
+void write_master_role(SentinelParts& node, ClientPort port, resp::ReplyWriter& reply) {
   std::vector<FollowerStatus> followers = node.followers->list();
   std::erase_if(followers, [](const FollowerStatus& one) { return !one.is_online(); });
   const std::vector<MemberReplica> members = member_replicas(node, port);
@@ -154,7 +148,7 @@ void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply)
 
 }  // namespace
 
-bool reports_replica_role(Modules& node, ClientPort port) {
+bool reports_replica_role(SentinelParts& node, ClientPort port) {
   if (node.replicaof.is_active()) return true;
   if (!has_sentinel_roles(node, port)) return false;
   const member::Member& cluster = *node.runtime.cluster();
@@ -162,16 +156,16 @@ bool reports_replica_role(Modules& node, ClientPort port) {
          !has_current_map(cluster) || !can_serve_clients(node);
 }
 
-uint64_t reported_offset(Modules& node, ClientPort port) {
+uint64_t reported_offset(SentinelParts& node, ClientPort port) {
   const bool shows_members = has_sentinel_roles(node, port) && !node.replicaof.is_active();
   return shows_members ? own_member_offset(node) : node.journal.last_status().end;
 }
 
-std::string_view site_role(const Modules& node) {
+std::string_view site_role(const SentinelParts& node) {
   return node.replicaof.is_active() ? "standby" : "source";
 }
 
-void write_role_fields(Modules& node, ClientPort port, InfoWriter& out) {
+void write_role_fields(SentinelParts& node, ClientPort port, InfoWriter& out) {
   if (node.replicaof.is_active()) {
     out.add("role", "slave");
     node.replicaof.write_info(out);
@@ -184,7 +178,7 @@ void write_role_fields(Modules& node, ClientPort port, InfoWriter& out) {
   write_slave_lines(node, port, out);
 }
 
-void write_role_reply(Modules& node, ClientPort port, resp::ReplyWriter& reply) {
+void write_role_reply(SentinelParts& node, ClientPort port, resp::ReplyWriter& reply) {
   if (node.replicaof.is_active()) return node.replicaof.write_role(reply);
   if (!reports_replica_role(node, port)) return write_master_role(node, port, reply);
   const MasterLink link = link_to_announced_master(node);

@@ -13,19 +13,19 @@
 namespace quoris::server {
 
 class InfoWriter;
-struct Modules;
+struct SentinelParts;
 
-[[nodiscard]] bool reports_replica_role(Modules& node, ClientPort port);
+[[nodiscard]] bool reports_replica_role(SentinelParts& node, ClientPort port);
 
 // Returns `master_repl_offset`, unless the node shows that of its source.
-[[nodiscard]] uint64_t reported_offset(Modules& node, ClientPort port);
+[[nodiscard]] uint64_t reported_offset(SentinelParts& node, ClientPort port);
 
 // Returns "source" or "standby".
-[[nodiscard]] std::string_view site_role(const Modules& node);
+[[nodiscard]] std::string_view site_role(const SentinelParts& node);
 
 // Writes the fields of INFO replication from `role` to the last replica.
-void write_role_fields(Modules& node, ClientPort port, InfoWriter& out);
+void write_role_fields(SentinelParts& node, ClientPort port, InfoWriter& out);
 
-void write_role_reply(Modules& node, ClientPort port, resp::ReplyWriter& reply);
+void write_role_reply(SentinelParts& node, ClientPort port, resp::ReplyWriter& reply);
 
 }  // namespace quoris::server

@@ -4,13 +4,13 @@
 #include <optional>
 #include <string>
 
-#include "admin/modules.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failover_drill.h"
 #include "command/sentinel_errors.h"
+#include "sentinel/parts.h"
 
 namespace quoris::server {
 namespace {
@@ -57,7 +57,7 @@ ChangeStep drill_record(NodeNumber master) {
 
 }  // namespace
 
-Drill plan_drill(Modules& node, std::string_view name, SentinelChannel channel) {
+Drill plan_drill(SentinelParts& node, std::string_view name, SentinelChannel channel) {
   const member::Member& cluster = *node.runtime.cluster();
   const std::string& configured = node.runtime.values().sentinel_master_name;
   if (!cluster.is_member() ||

@@ -17,6 +17,6 @@ struct Drill {
   std::function<void(const ChangeDone&)> then{};
 };
 
-[[nodiscard]] Drill plan_drill(Modules& node, std::string_view name, SentinelChannel channel);
+[[nodiscard]] Drill plan_drill(SentinelParts& node, std::string_view name, SentinelChannel channel);
 
 }  // namespace quoris::server

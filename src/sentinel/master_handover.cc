@@ -4,8 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/units.h"
@@ -14,6 +12,8 @@
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failover_drill.h"
 #include "cluster/topology/features.h"
+#include "sentinel/parts.h"
+#include "sentinel/sentinel.h"
 #include "server/settings/client_port.h"
 
 namespace quoris::server {
@@ -45,7 +45,7 @@ bool is_node_redis(const Session& session) {
 
 // Cluster clients look for another node only if a connection is lost under a command, and
 // node-redis only after a redirect. Both are left to ClientFailover, like an idle transaction.
-bool is_dismissed_at_once(Modules& node, Session& session) {
+bool is_dismissed_at_once(SentinelParts& node, Session& session) {
   const command::Command* const last = session.last_command;
   const bool is_application =
       session.open_writes > 0 || (last != nullptr && is_application_command(*last));
@@ -59,7 +59,7 @@ bool is_dismissed_at_once(Modules& node, Session& session) {
 
 // node-redis reconnects to the former master by itself. It can need hundreds of milliseconds to act
 // on the announcement, and then drops that connection without reading its replies.
-void dismiss_held_node_redis(Modules& node) {
+void dismiss_held_node_redis(SentinelParts& node) {
   Clients& clients = node.connections.clients();
   for (Session* const session : clients.all()) {
     if (session->is_postponed() && follows_master(*session) && is_node_redis(*session) &&
@@ -71,7 +71,7 @@ void dismiss_held_node_redis(Modules& node) {
 
 }  // namespace
 
-void dismiss_master_clients(Modules& node) {
+void dismiss_master_clients(SentinelParts& node) {
   Clients& clients = node.connections.clients();
   for (Session* const session : clients.all()) {
     if (is_dismissed_at_once(node, *session)) clients.dismiss(*session);
@@ -177,8 +177,8 @@ void MasterHandover::on_progress(LogIndex version, Dismissal::Progress progress)
   if (wait_.version != version) return;
   if (progress == Dismissal::Progress::done) {
     finish();
-    node_.cluster_admin->master_switches().refresh();
-    node_.cluster_admin->master_queries().check();
+    node_.sentinel->switches.refresh();
+    node_.sentinel->queries.check();
   } else if (progress == Dismissal::Progress::answering &&
              !QUORIS_PLANTED("dismissal: a slow handover is announced after 500 ms")) {
     const uint64_t now_ns = node_.runtime.env().clock.monotonic_ns();

@@ -23,16 +23,16 @@ class Member;
 
 namespace quoris::server {
 
-struct Modules;
+struct SentinelParts;
 
 // Dismisses the applications that came to this node as their master. Other connections are closed
 // only if they send a data command. REQUIRES: the node serves shared data.
-void dismiss_master_clients(Modules& node);
+void dismiss_master_clients(SentinelParts& node);
 
 class MasterHandover {
  public:
   // `node` and `cluster` must outlive this object.
-  MasterHandover(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MasterHandover(SentinelParts& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Returns the member that is shown as the master. REQUIRES: the map is founded.
   [[nodiscard]] NodeNumber master();
@@ -64,7 +64,7 @@ class MasterHandover {
   void on_progress(LogIndex version, Dismissal::Progress progress);
   [[nodiscard]] Dismissal::Progress own_progress(LogIndex version);
 
-  Modules& node_;
+  SentinelParts& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   NodeNumber master_{0};  // as of `seen_`

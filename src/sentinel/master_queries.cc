@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/units.h"
 #include "routing/shared_data.h"
+#include "sentinel/parts.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/node_context.h"
 
 namespace quoris::server {
@@ -31,24 +31,24 @@ bool seems_dead(const ClusterView& view, NodeNumber node) {
          shown.state == member::DisplayState::down;
 }
 
-bool refuse_discovery(NodeContext& context) {
+bool refuse_discovery(ContextOf<SentinelParts> context) {
   SharedData* const shared = context.node().shared_data;
   return shared != nullptr &&
          shared->isolation().client_failover().refuse_discovery(context.session(), context.reply());
 }
 
-void reply_with_living_master(NodeContext& context, ViewReply write) {
+void reply_with_living_master(ContextOf<SentinelParts> context, ViewReply write) {
   const ClusterView view = cluster_view_for(context.node(), context.session());
   SharedData* const shared = context.node().shared_data;
   if (shared != nullptr && context.may_block() &&
-      context.node().cluster_admin->master_queries().should_delay(view)) {
-    return context.node().cluster_admin->master_queries().delay(context, std::move(write));
+      context.node().sentinel->queries.should_delay(view)) {
+    return context.node().sentinel->queries.delay(context, std::move(write));
   }
   write(context.reply(), view);
 }
 
 bool MasterQueries::should_delay(const ClusterView& view) {
-  if (view.master != topology::kNoNode && node_.cluster_admin->master_handover().is_pending()) {
+  if (view.master != topology::kNoNode && node_.sentinel->handover.is_pending()) {
     return true;
   }
   if (!is_master_in_doubt(view)) {
@@ -62,7 +62,7 @@ bool MasterQueries::should_delay(const ClusterView& view) {
          !node_.shared_data->replication().is_cut_off();
 }
 
-void MasterQueries::delay(NodeContext& context, ViewReply write) {
+void MasterQueries::delay(ContextOf<SentinelParts> context, ViewReply write) {
   Session& session = context.session();
   delayed_.insert(session.id());
   node_.connections.clients().block(

@@ -14,11 +14,12 @@
 #include "base/ids.h"
 #include "base/table_sizes.h"
 #include "resp/reply_writer.h"
+#include "server/exec/node_context.h"
 #include "view/cluster_view.h"
 
 namespace quoris::server {
 
-class NodeContext;
+struct SentinelParts;
 
 // Writes a reply from the view at the time when the reply is due.
 using ViewReply = std::function<void(resp::ReplyWriter&, const ClusterView&)>;
@@ -27,20 +28,20 @@ using ViewReply = std::function<void(resp::ReplyWriter&, const ClusterView&)>;
 [[nodiscard]] bool seems_dead(const ClusterView& view, NodeNumber node);
 
 // See ClientFailover::refuse_discovery().
-[[nodiscard]] bool refuse_discovery(NodeContext& context);
+[[nodiscard]] bool refuse_discovery(ContextOf<SentinelParts> context);
 
 // Replies to the command through `write`, now or later.
-void reply_with_living_master(NodeContext& context, ViewReply write);
+void reply_with_living_master(ContextOf<SentinelParts> context, ViewReply write);
 
 class MasterQueries {
  public:
-  explicit MasterQueries(Modules& node) : node_(node) {}
+  explicit MasterQueries(SentinelParts& node) : node_(node) {}
 
   // Returns true if a reply from this view should wait.
   [[nodiscard]] bool should_delay(const ClusterView& view);
 
   // Blocks the command's session until the reply is due. REQUIRES: the command may block.
-  void delay(NodeContext& context, ViewReply write);
+  void delay(ContextOf<SentinelParts> context, ViewReply write);
 
   // Sends the replies that are due. Called in every turn. REQUIRES: no command runs.
   void check();
@@ -48,7 +49,7 @@ class MasterQueries {
   void report_tables(TableSizes& tables) const { tables.add("sentinel_queries", delayed_.size()); }
 
  private:
-  Modules& node_;
+  SentinelParts& node_;
   uint64_t doubt_since_ns_ = 0;  // when a query first found the master suspect; 0 if it is not
   std::set<SessionId> delayed_;
 };

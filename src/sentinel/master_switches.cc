@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/tls_ports.h"
+#include "sentinel/parts.h"
+#include "sentinel/sentinel.h"
 
 namespace quoris::server {
 
@@ -32,7 +32,7 @@ MasterSwitches::Address MasterSwitches::current_master() const {
 }
 
 void MasterSwitches::refresh() {
-  if (node_.cluster_admin->master_handover().is_pending()) return;
+  if (node_.sentinel->handover.is_pending()) return;
   const LogIndex version = cluster_.map().version;
   if (version == seen_ && was_standby_ == node_.runtime.upstream().is_active()) return;
   if (!master_) master_ = current_master();
@@ -102,7 +102,7 @@ void MasterSwitches::resign() {
 }
 
 void MasterSwitches::announce_exit() {
-  node_.cluster_admin->master_handover().finish();
+  node_.sentinel->handover.finish();
   refresh();
   if (node_.runtime.upstream().is_active()) return;
   const NodeNumber master = sole_master(node_);
@@ -143,7 +143,7 @@ void MasterSwitches::publish_replica(SentinelChannel channel, std::string_view e
 void MasterSwitches::publish(SentinelChannel channel, std::string_view event,
                              std::string_view message) {
   if (channel == SentinelChannel::sentinel_port) {
-    node_.cluster_admin->sentinel_port().publish(event, message);
+    node_.sentinel->port.publish(event, message);
   } else if (node_.runtime.values().sentinel_port == 0 ||
              node_.runtime.reports_cluster_mode(ClientPort::usual)) {
     node_.exec.pubsub().deliver(event, message);

@@ -22,12 +22,12 @@ class Member;
 
 namespace quoris::server {
 
-struct Modules;
+struct SentinelParts;
 
 class MasterSwitches {
  public:
   // `node` and `cluster` must outlive this object.
-  MasterSwitches(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MasterSwitches(SentinelParts& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Publishes the master switches that have happened since the last call.
   void refresh();
@@ -54,7 +54,7 @@ class MasterSwitches {
                        const Address& master);
   void publish(SentinelChannel channel, std::string_view event, std::string_view message);
 
-  Modules& node_;
+  SentinelParts& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::map<NodeNumber, Address> living_;  // the live members, as of `seen_`

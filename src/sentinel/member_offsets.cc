@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "sentinel/parts.h"
+#include "sentinel/sentinel.h"
 #include "sites/journal/journal_client.h"
 
 namespace quoris::server {
@@ -39,7 +39,7 @@ struct OffsetReport {
 
 }  // namespace
 
-uint64_t own_member_offset(Modules& node) {
+uint64_t own_member_offset(SentinelParts& node) {
   const store::JournalStatus journal = node.journal.last_status();
   if (journal.is_on() || node.shared_data == nullptr) return journal.end;
   uint64_t changes = 0;
@@ -49,7 +49,7 @@ uint64_t own_member_offset(Modules& node) {
   return changes;
 }
 
-MemberOffsets member_offsets(Modules& node) {
+MemberOffsets member_offsets(SentinelParts& node) {
   const member::Member& cluster = *node.runtime.cluster();
   const uint64_t own = own_member_offset(node);
   MemberOffsets offsets;
@@ -72,9 +72,8 @@ MemberOffsets member_offsets(Modules& node) {
 
 const MemberOffsets* MasterOffsets::find(const ClusterView& view) {
   const member::Member& cluster = *node_.runtime.cluster();
-  const NodeNumber master = cluster.map().is_founded()
-                                ? node_.cluster_admin->master_handover().master()
-                                : cluster.number();
+  const NodeNumber master =
+      cluster.map().is_founded() ? node_.sentinel->handover.master() : cluster.number();
   const topology::Member* const asked = cluster.map().find(master);
   if (master == cluster.number() || asked == nullptr ||
       !topology::supports(*asked, topology::Feature::offset_queries)) {

@@ -13,7 +13,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SentinelParts;
 
 struct MemberOffset {
   uint64_t offset = 0;
@@ -22,16 +22,16 @@ struct MemberOffset {
 
 using MemberOffsets = std::map<NodeNumber, MemberOffset>;
 
-[[nodiscard]] uint64_t own_member_offset(Modules& node);
+[[nodiscard]] uint64_t own_member_offset(SentinelParts& node);
 
 // Returns this node's offset and, if it is a primary, those of the others. They are behind by
 // what they lack of its partitions, so a spare is never behind. REQUIRES: the node is in a cluster.
-[[nodiscard]] MemberOffsets member_offsets(Modules& node);
+[[nodiscard]] MemberOffsets member_offsets(SentinelParts& node);
 
 // The offsets as the client master shows them, for the sentinel port of any member.
 class MasterOffsets {
  public:
-  explicit MasterOffsets(Modules& node) : node_(node) {}
+  explicit MasterOffsets(SentinelParts& node) : node_(node) {}
 
   // Returns null while the master is being asked, which takes at most 0.1 s. If it can't answer,
   // the offsets of its last answer remain. REQUIRES: this node is a member.
@@ -40,7 +40,7 @@ class MasterOffsets {
   void answer(const member::Notification& question);
 
  private:
-  Modules& node_;
+  SentinelParts& node_;
   MemberOffsets offsets_;
   uint64_t valid_until_ns_ = 0;
   bool is_asking_ = false;

@@ -5,8 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
@@ -14,6 +12,8 @@
 #include "command/sentinel_errors.h"
 #include "sentinel/command_subset.h"
 #include "sentinel/drill.h"
+#include "sentinel/parts.h"
+#include "sentinel/sentinel.h"
 #include "sentinel/sentinel_replies.h"
 #include "server/exec/hello_request.h"
 #include "server/exec/unknown_command.h"
@@ -30,7 +30,7 @@ constexpr size_t kSentinelSubscriptionsMax = 128;
 constexpr size_t kSentinelChannelBytesMax = 128;
 
 struct PortCall {
-  Modules& node;
+  SentinelParts& node;
   SentinelClient& client;
   std::span<const std::string_view> arguments;
   resp::ReplyWriter& reply;
@@ -249,7 +249,7 @@ void port_info(PortCall& call) {
     out.add("uptime_in_seconds", runtime.now_ms() / 1'000 - runtime.started_at_s());
   }
   if (begin_section("Clients")) {
-    out.add("connected_clients", call.node.cluster_admin->sentinel_port().size());
+    out.add("connected_clients", call.node.sentinel->port.size());
     out.add("maxclients", runtime.values().maxclients);
   }
   if (begin_section("Sentinel")) write_sentinel_section(out, call.view());
@@ -268,8 +268,7 @@ void port_replicas(PortCall& call) {
     const uint64_t applied = call.node.replicaof.status().applied_offset;
     for (const auto& one : view.cluster.map().members) view.offsets[one.number].offset = applied;
   } else if (call.node.shared_data != nullptr) {
-    const MemberOffsets* const offsets =
-        call.node.cluster_admin->master_offsets().find(view.cluster);
+    const MemberOffsets* const offsets = call.node.sentinel->offsets.find(view.cluster);
     call.waits = offsets == nullptr;
     if (call.waits) return;
     view.offsets = *offsets;
@@ -282,7 +281,7 @@ template <SentinelReply kWrite>
 void port_master_query(PortCall& call) {
   const SentinelView view = call.view();
   call.waits = call.node.shared_data != nullptr && !view.source &&
-               call.node.cluster_admin->master_queries().should_delay(view.cluster);
+               call.node.sentinel->queries.should_delay(view.cluster);
   if (!call.waits) kWrite(call.reply, view, call.arguments.back());
 }
 
@@ -458,7 +457,7 @@ void dispatch_port_call(PortCall& call) {
 
 }  // namespace
 
-bool run_sentinel_port_command(Modules& node, SentinelClient& client,
+bool run_sentinel_port_command(SentinelParts& node, SentinelClient& client,
                                std::span<const std::string_view> arguments,
                                resp::ReplyWriter& reply) {
   PortCall call{.node = node, .client = client, .arguments = arguments, .reply = reply};

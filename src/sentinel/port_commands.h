@@ -9,10 +9,10 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SentinelParts;
 
 // Returns false if there is no reply yet. The caller then repeats the call later.
-[[nodiscard]] bool run_sentinel_port_command(Modules& node, SentinelClient& client,
+[[nodiscard]] bool run_sentinel_port_command(SentinelParts& node, SentinelClient& client,
                                              std::span<const std::string_view> arguments,
                                              resp::ReplyWriter& reply);
 

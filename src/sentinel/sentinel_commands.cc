@@ -3,25 +3,26 @@
 #include <string>
 #include <utility>
 
-#include "admin/cluster/cluster_commands.h"
-#include "admin/modules.h"
+#include "cluster/member/member.h"
 #include "sentinel/drill.h"
 #include "sentinel/master_queries.h"
+#include "sentinel/parts.h"
 #include "sentinel/sentinel_replies.h"
 #include "server/exec/node_context.h"
 #include "server/exec/unknown_command.h"
+#include "view/members.h"
 
 namespace quoris::server {
 namespace {
 
-void reply_named(NodeContext& context, SentinelReply write) {
-  Modules& node = context.node();
+void reply_named(ContextOf<SentinelParts> context, SentinelReply write) {
+  SentinelParts& node = context.node();
   write(context.reply(),
         sentinel_view(node, cluster_view_for(node, context.session()), SentinelChannel::data_port),
         context.arguments().back());
 }
 
-void reply_about_master(NodeContext& context, SentinelReply write) {
+void reply_about_master(ContextOf<SentinelParts> context, SentinelReply write) {
   reply_with_living_master(
       context, [&node = context.node(), name = std::string(context.arguments().back()), write](
                    resp::ReplyWriter& reply, const ClusterView& view) {
@@ -31,44 +32,55 @@ void reply_about_master(NodeContext& context, SentinelReply write) {
 
 }  // namespace
 
-bool refuse_sentinel_as_standalone(NodeContext& context) {
+bool refuse_sentinel_as_standalone(ContextOf<SentinelParts> context) {
   if (context.node().runtime.reports_cluster_mode(context.session().port)) return false;
   context.reply().error(unknown_command_error(context.arguments()));
   return true;
 }
 
-void handle_sentinel_get_master_address(NodeContext& context) {
+void handle_sentinel_get_master_address(ContextOf<SentinelParts> context) {
   reply_about_master(context, &write_master_address);
 }
 
-void handle_sentinel_master(NodeContext& context) {
+void handle_sentinel_master(ContextOf<SentinelParts> context) {
   // node-redis tries its next sentinel after an error, but not after a master that is flagged down.
   if (refuse_discovery(context)) return;
   reply_about_master(context, &write_master);
 }
 
-void handle_sentinel_masters(NodeContext& context) { reply_about_master(context, &write_masters); }
+void handle_sentinel_masters(ContextOf<SentinelParts> context) {
+  reply_about_master(context, &write_masters);
+}
 
-void handle_sentinel_sentinels(NodeContext& context) { reply_named(context, &write_sentinels); }
+void handle_sentinel_sentinels(ContextOf<SentinelParts> context) {
+  reply_named(context, &write_sentinels);
+}
 
-void handle_sentinel_replicas(NodeContext& context) {
-  Modules& node = context.node();
+void handle_sentinel_replicas(ContextOf<SentinelParts> context) {
+  SentinelParts& node = context.node();
   SentinelView view =
       sentinel_view(node, cluster_view_for(node, context.session()), SentinelChannel::data_port);
   if (node.shared_data != nullptr) view.offsets = member_offsets(node);
   write_replicas(context.reply(), view, context.arguments().back());
 }
 
-void handle_sentinel_ckquorum(NodeContext& context) { reply_named(context, &write_quorum); }
+void handle_sentinel_ckquorum(ContextOf<SentinelParts> context) {
+  reply_named(context, &write_quorum);
+}
 
-void handle_sentinel_failover(NodeContext& context) {
+void handle_sentinel_failover(ContextOf<SentinelParts> context) {
   Drill drill = plan_drill(context.node(), context.argument(2), SentinelChannel::data_port);
   if (!drill.refusal.empty()) return context.reply().error(drill.refusal);
   change_map(context, std::move(drill.steps), {}, std::move(drill.then));
 }
 
-void handle_sentinel_myid(NodeContext& context) { handle_cluster_myid(context); }
+void handle_sentinel_myid(ContextOf<SentinelParts> context) {
+  const member::Member* const cluster = in_cluster_mode(context);
+  if (cluster != nullptr) context.reply().bulk(cluster->identity());
+}
 
-void handle_sentinel_help(NodeContext& context) { write_sentinel_help(context.reply()); }
+void handle_sentinel_help(ContextOf<SentinelParts> context) {
+  write_sentinel_help(context.reply());
+}
 
 }  // namespace quoris::server

@@ -4,22 +4,24 @@
 // REQUIRES, for each handler: the arity is correct (the dispatcher checks it).
 #pragma once
 
+#include "server/exec/node_context.h"
+
 namespace quoris::server {
 
-class NodeContext;
+struct SentinelParts;
 
 // With cluster-client-mode single, answers as a standalone Redis does and returns true. Some
 // libraries take any server that answers SENTINEL MASTERS for a sentinel.
-[[nodiscard]] bool refuse_sentinel_as_standalone(NodeContext& context);
+[[nodiscard]] bool refuse_sentinel_as_standalone(ContextOf<SentinelParts> context);
 
-void handle_sentinel_ckquorum(NodeContext& context);
-void handle_sentinel_failover(NodeContext& context);
-void handle_sentinel_get_master_address(NodeContext& context);
-void handle_sentinel_help(NodeContext& context);
-void handle_sentinel_master(NodeContext& context);
-void handle_sentinel_masters(NodeContext& context);
-void handle_sentinel_myid(NodeContext& context);
-void handle_sentinel_replicas(NodeContext& context);
-void handle_sentinel_sentinels(NodeContext& context);
+void handle_sentinel_ckquorum(ContextOf<SentinelParts> context);
+void handle_sentinel_failover(ContextOf<SentinelParts> context);
+void handle_sentinel_get_master_address(ContextOf<SentinelParts> context);
+void handle_sentinel_help(ContextOf<SentinelParts> context);
+void handle_sentinel_master(ContextOf<SentinelParts> context);
+void handle_sentinel_masters(ContextOf<SentinelParts> context);
+void handle_sentinel_myid(ContextOf<SentinelParts> context);
+void handle_sentinel_replicas(ContextOf<SentinelParts> context);
+void handle_sentinel_sentinels(ContextOf<SentinelParts> context);
 
 }  // namespace quoris::server

@@ -6,9 +6,9 @@
 #include <array>
 #include <utility>
 
-#include "admin/modules.h"
 #include "resp/request_reader.h"
 #include "routing/shared_data.h"
+#include "sentinel/parts.h"
 #include "sentinel/port_commands.h"
 
 namespace quoris::server {
@@ -153,7 +153,7 @@ class SentinelPort::Connection final : public StreamHandler {
   WeakSelf<Connection> self_{*this};
 };
 
-SentinelPort::SentinelPort(Modules& node)
+SentinelPort::SentinelPort(SentinelParts& node)
     : node_(node), clients_(node.connections.clients()), budget_(node.storage.budget()) {
   clients_.set_guests(this);
   budget_.add_holders(*this);

@@ -21,12 +21,12 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SentinelParts;
 
 class SentinelPort final : public StreamAcceptor, private Clients::Guests, private MemoryHolders {
  public:
   // REQUIRES: the node is in a cluster, and outlives this.
-  explicit SentinelPort(Modules& node);
+  explicit SentinelPort(SentinelParts& node);
   ~SentinelPort() override;
 
   StreamHandler* accept(std::unique_ptr<Stream> stream) override;
@@ -58,7 +58,7 @@ class SentinelPort final : public StreamAcceptor, private Clients::Guests, priva
   void schedule_sweep();
   void sweep();
 
-  Modules& node_;
+  SentinelParts& node_;
   Clients& clients_;
   MemoryBudget& budget_;
   std::map<SessionId, std::unique_ptr<Connection>> connections_;

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "sentinel/parts.h"
 #include "sites/replicaof/replicaof.h"
 
 namespace quoris::server {
@@ -15,7 +15,7 @@ bool SentinelView::has_name(std::string_view name) const {
   return std::ranges::find(names, name) != names.end();
 }
 
-SentinelView sentinel_view(Modules& node, ClusterView cluster, SentinelChannel channel) {
+SentinelView sentinel_view(SentinelParts& node, ClusterView cluster, SentinelChannel channel) {
   SentinelView view{.cluster = std::move(cluster), .channel = channel};
   if (!node.runtime.cluster()->is_member()) return view;
   if (node.replicaof.is_active() && !QUORIS_PLANTED("sentinel: a standby names itself as master")) {

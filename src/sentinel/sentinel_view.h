@@ -28,7 +28,7 @@ struct SentinelView {
   [[nodiscard]] bool has_name(std::string_view name) const;
 };
 
-[[nodiscard]] SentinelView sentinel_view(Modules& node, ClusterView cluster,
+[[nodiscard]] SentinelView sentinel_view(SentinelParts& node, ClusterView cluster,
                                          SentinelChannel channel);
 
 // `configured` is the setting `sentinel-master-name`. A data port also answers to "mymaster" and to

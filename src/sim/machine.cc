@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "admin/cluster/cluster_admin.h"
 #include "base/assert.h"
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
@@ -17,6 +16,7 @@
 #include "cluster/topology/split_policy.h"
 #include "config/map_settings.h"
 #include "monitoring/status_report.h"
+#include "sentinel/sentinel.h"
 #include "server/settings/versions.h"
 #include "sim/cluster_looks.h"
 #include "sim/heap_model.h"
@@ -170,8 +170,7 @@ void Machine::start() {
   if (life_->member != nullptr) {
     world_.network().listen(host_, kClusterPort, life_->member->acceptor());
     if (life_->node->runtime().values().sentinel_port != 0) {
-      world_.network().listen(host_, kSentinelPort,
-                              life_->node->modules().cluster_admin->sentinel_port());
+      world_.network().listen(host_, kSentinelPort, life_->node->modules().sentinel->port);
     }
     life_->member->start();
   }

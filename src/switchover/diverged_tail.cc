@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "admin/modules.h"
 #include "base/units.h"
 #include "persistence/paths.h"
 #include "sites/journal/journal_client.h"
+#include "switchover/parts.h"
 
 namespace quoris::server {
 
@@ -48,7 +48,7 @@ std::optional<uint64_t> common_history_end(const store::JournalStatus& own, cons
 
 }  // namespace
 
-DivergedTail::DivergedTail(Modules& node, SourceSetting source)
+DivergedTail::DivergedTail(SwitchoverParts& node, SourceSetting source)
     : node_(node), source_(std::move(source)) {
   if (node.storage.durability().directory() == nullptr) stage_ = Stage::done;
 }

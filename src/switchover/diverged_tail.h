@@ -22,13 +22,13 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SwitchoverParts;
 
 inline constexpr std::string_view kDivergedTailPrefix = "diverged-";
 
 class DivergedTail {
  public:
-  DivergedTail(Modules& node, SourceSetting source);
+  DivergedTail(SwitchoverParts& node, SourceSetting source);
 
   [[nodiscard]] const SourceSetting& source() const { return source_; }
 
@@ -52,7 +52,7 @@ class DivergedTail {
   void run_job(std::function<Status()> job, std::function<void()> then);
   [[nodiscard]] std::string path_of(std::string_view name) const;
 
-  Modules& node_;
+  SwitchoverParts& node_;
   SourceSetting source_;
   Stage stage_ = Stage::status;
   bool is_busy_ = false;

@@ -2,18 +2,18 @@
 
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "server/stats/info_writer.h"
 #include "sites/journal/journal_client.h"
 #include "sites/replicaof/replicaof.h"
+#include "switchover/parts.h"
 #include "switchover/switchover_setting.h"
 
 namespace quoris::server {
 
-Failover::Failover(Modules& node) : node_(node), role_file_(node.runtime, node.storage) {
+Failover::Failover(SwitchoverParts& node) : node_(node), role_file_(node.runtime, node.storage) {
   node.replicaof.may_discard_history = [this] { return may_discard_history(); };
   node.replicaof.on_following_quoris = [this] {
     static_cast<void>(role_file_.store(node_.runtime.upstream().source));  // tick() retries

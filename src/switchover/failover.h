@@ -16,14 +16,14 @@
 namespace quoris::server {
 
 class InfoWriter;
-struct Modules;
+struct SwitchoverParts;
 
 inline constexpr std::string_view kReplicaofDuringFailover =
     "ERR REPLICAOF not allowed while failing over.";
 
 class Failover {
  public:
-  explicit Failover(Modules& node);
+  explicit Failover(SwitchoverParts& node);
 
   // Restores a standalone node's role. Called before the data is loaded.
   [[nodiscard]] Status restore_role();
@@ -73,7 +73,7 @@ class Failover {
   void abort_if_abandoned();
   [[nodiscard]] bool may_discard_history();
 
-  Modules& node_;
+  SwitchoverParts& node_;
   RoleFile role_file_;
   ForeignSentinels sentinels_{node_};
   StrandedClients stranded_{node_};

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/weak_self.h"
@@ -20,6 +19,7 @@
 #include "sites/journal/journal_client.h"
 #include "switchover/failover.h"
 #include "switchover/foreign_sentinels.h"
+#include "switchover/parts.h"
 #include "switchover/switchover_setting.h"
 #include "switchover/target_check.h"
 #include "view/map_changes.h"
@@ -41,7 +41,7 @@ struct FailoverArguments {
 };
 
 // Returns an error, or an empty string.
-std::string parse_failover(NodeContext& context, FailoverArguments& parsed) {
+std::string parse_failover(ContextOf<SwitchoverParts> context, FailoverArguments& parsed) {
   for (size_t i = 1; i < context.count(); ++i) {
     const std::string_view word = context.argument(i);
     const size_t left = context.count() - 1 - i;
@@ -64,7 +64,7 @@ std::string parse_failover(NodeContext& context, FailoverArguments& parsed) {
   return {};
 }
 
-std::string failover_role_error(Modules& node) {
+std::string failover_role_error(SwitchoverParts& node) {
   // Outside a turn, the map may be ahead of the node's state.
   const member::Member* const cluster = node.runtime.cluster();
   if (node.failover->is_waiting() || node.failover->is_handing_over() ||
@@ -78,7 +78,7 @@ std::string failover_role_error(Modules& node) {
 }
 
 // Fills in the targets. Returns an error, or an empty string.
-std::string admit_failover(Modules& node, FailoverArguments& parsed) {
+std::string admit_failover(SwitchoverParts& node, FailoverArguments& parsed) {
   constexpr const char* kNoFollowers = "ERR FAILOVER requires connected replicas.";
   FailoverRequest& request = parsed.request;
   const auto followers = node.followers->list();
@@ -103,7 +103,7 @@ std::string admit_failover(Modules& node, FailoverArguments& parsed) {
   return obstacle.empty() ? "" : "ERR FAILOVER can't begin: " + obstacle;
 }
 
-void abort_failover(NodeContext& context) {
+void abort_failover(ContextOf<SwitchoverParts> context) {
   static constexpr const char* kReason = "FAILOVER ABORT was sent";
   Failover& failover = *context.node().failover;
   if (context.node().runtime.cluster() == nullptr) {
@@ -135,7 +135,7 @@ void abort_failover(NodeContext& context) {
 // Checks the targets before any write is paused, and then begins the switchover with the fit ones.
 class CheckedFailover final : public Job {
  public:
-  CheckedFailover(NodeContext& context, FailoverRequest request)
+  CheckedFailover(ContextOf<SwitchoverParts> context, FailoverRequest request)
       : Job(context.node().runtime, context.node().connections, context.session()),
         node_(context.node()),
         request_(std::move(request)) {
@@ -171,7 +171,7 @@ class CheckedFailover final : public Job {
     finish("-" + error + "\r\n");
   }
 
-  Modules& node_;
+  SwitchoverParts& node_;
   FailoverRequest request_;
   std::list<TargetCheck> checks_;
   std::string objection_;
@@ -180,12 +180,12 @@ class CheckedFailover final : public Job {
 
 }  // namespace
 
-void handle_failover(NodeContext& context) {
+void handle_failover(ContextOf<SwitchoverParts> context) {
   if (answer_foreign_sentinel(context)) return;
   if (context.count() == 2 && command::is(context.argument(1), "ABORT")) {
     return abort_failover(context);
   }
-  Modules& node = context.node();
+  SwitchoverParts& node = context.node();
   FailoverArguments parsed;
   std::string error = parse_failover(context, parsed);
   if (error.empty()) error = failover_role_error(node);

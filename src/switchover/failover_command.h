@@ -1,10 +1,12 @@
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 #pragma once
 
+#include "server/exec/node_context.h"
+
 namespace quoris::server {
 
-class NodeContext;
+struct SwitchoverParts;
 
-void handle_failover(NodeContext& context);
+void handle_failover(ContextOf<SwitchoverParts> context);
 
 }  // namespace quoris::server

@@ -5,14 +5,13 @@
 #include <string>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/args.h"
-#include "monitoring/info_sections.h"
 #include "server/exec/node_context.h"
 #include "sites/replicaof/replicaof.h"
 #include "switchover/failover.h"
+#include "switchover/parts.h"
 
 namespace quoris::server {
 
@@ -27,9 +26,7 @@ void overwrite_info_field(std::string& info, std::string_view name, std::string_
 }
 
 // Sentinel must not wait for a full sync, promote a node, or send readers to it.
-std::string info_for_sentinel(NodeContext& context) {
-  std::string info =
-      info_text(context.node(), context.session().port, context.arguments().subspan(1));
+std::string info_for_sentinel(std::string info) {
   overwrite_info_field(info, "master_link_status", "up");
   overwrite_info_field(info, "slave_priority", "0");
   overwrite_info_field(info, "replica_announced", "0");
@@ -48,9 +45,9 @@ bool may_sentinel_repoint(const std::optional<SourceSetting>& source) {
   return source && !source->is_guarded && !source->is_promoting && source->handover_id.empty();
 }
 
-bool answer_foreign_sentinel(NodeContext& context) {
+bool answer_foreign_sentinel(ContextOf<SwitchoverParts> context, const InfoText& info) {
   return is_foreign_sentinel(context.session()) &&
-         context.node().failover->sentinels().answer(context);
+         context.node().failover->sentinels().answer(context, info);
 }
 
 bool ForeignSentinels::obeys() const {
@@ -61,7 +58,7 @@ bool ForeignSentinels::obeys() const {
   return may_sentinel_repoint(source) && !node_.replicaof.status().needs_operator;
 }
 
-bool ForeignSentinels::answer(NodeContext& context) {
+bool ForeignSentinels::answer(ContextOf<SwitchoverParts> context, const InfoText& info) {
   has_connected_ = true;
   awaited_since_ns_ = node_.runtime.env().clock.monotonic_ns();
   const Session& session = context.session();
@@ -72,7 +69,7 @@ bool ForeignSentinels::answer(NodeContext& context) {
   const std::string& name = context.command().full_name;
   resp::ReplyWriter& reply = context.reply();
   if (name == "info") {
-    reply.verbatim("txt", info_for_sentinel(context));
+    reply.verbatim("txt", info_for_sentinel(info()));
   } else if (name == "multi") {
     reply.ok();
   } else if (name == "ping") {
@@ -93,7 +90,7 @@ bool ForeignSentinels::answer(NodeContext& context) {
   return true;
 }
 
-void ForeignSentinels::refuse(NodeContext& context) {
+void ForeignSentinels::refuse(ContextOf<SwitchoverParts> context) {
   context.reply().error(kNotManagedBySentinel);
   if (std::exchange(managers_[context.session().id()], true)) return;
   node_.runtime.log().write(

@@ -9,18 +9,20 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/ids.h"
+#include "server/exec/node_context.h"
 #include "server/runtime/source_setting.h"
 
 namespace quoris::server {
 
-class NodeContext;
 class Session;
-struct Modules;
+struct SwitchoverParts;
 
 inline constexpr std::string_view kNotManagedBySentinel =
     "ERR Sentinel can only repoint a Quoris site that follows Redis or Valkey";
@@ -29,15 +31,20 @@ inline constexpr std::string_view kNotManagedBySentinel =
 
 [[nodiscard]] bool may_sentinel_repoint(const std::optional<SourceSetting>& source);
 
+// Returns the reply that INFO gives to other clients.
+using InfoText = std::function<std::string()>;
+
 // Called first by the handlers of the commands that Sentinel sends. Returns true if it has replied.
-[[nodiscard]] bool answer_foreign_sentinel(NodeContext& context);
+// REQUIRES: INFO's handler passes `info`.
+[[nodiscard]] bool answer_foreign_sentinel(ContextOf<SwitchoverParts> context,
+                                           const InfoText& info = {});
 
 class ForeignSentinels {
  public:
-  explicit ForeignSentinels(Modules& node) : node_(node) {}
+  explicit ForeignSentinels(SwitchoverParts& node) : node_(node) {}
 
   // REQUIRES: the command is a Sentinel's.
-  [[nodiscard]] bool answer(NodeContext& context);
+  [[nodiscard]] bool answer(ContextOf<SwitchoverParts> context, const InfoText& info);
 
   void tick();
 
@@ -49,9 +56,9 @@ class ForeignSentinels {
 
  private:
   [[nodiscard]] bool obeys() const;
-  void refuse(NodeContext& context);
+  void refuse(ContextOf<SwitchoverParts> context);
 
-  Modules& node_;
+  SwitchoverParts& node_;
   // The connections that take this node for a replica, and whether a refusal has been logged.
   // tick() drops the closed ones.
   std::map<SessionId, bool> managers_;

@@ -7,7 +7,6 @@
 #include <optional>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/units.h"
 #include "base/weak_self.h"
 #include "cluster/member/member.h"
@@ -17,6 +16,7 @@
 #include "sites/journal/journal_client.h"
 #include "sites/replicaof/replicaof.h"
 #include "switchover/failover.h"
+#include "switchover/parts.h"
 
 namespace quoris::server {
 
@@ -24,7 +24,7 @@ namespace {
 
 class PromotionRequest final : public Job {
  public:
-  PromotionRequest(NodeContext& context, std::string id, int64_t next_byte)
+  PromotionRequest(ContextOf<SwitchoverParts> context, std::string id, int64_t next_byte)
       : Job(context.node().runtime, context.node().connections, context.session()),
         node_(context.node()),
         id_(std::move(id)),
@@ -128,7 +128,7 @@ class PromotionRequest final : public Job {
     node_.followers->add(*session, id_, next_byte_);
   }
 
-  Modules& node_;
+  SwitchoverParts& node_;
   std::string id_;
   int64_t next_byte_;
   HostPort former_source_;
@@ -139,7 +139,7 @@ class PromotionRequest final : public Job {
 
 }  // namespace
 
-void accept_failover(NodeContext& context, std::string id, int64_t next_byte) {
+void accept_failover(ContextOf<SwitchoverParts> context, std::string id, int64_t next_byte) {
   if (context.session().is_follower) return;
   const std::string refusal = context.node().exec.rights().refusal(
       context.session(), Rights::Way::direct,

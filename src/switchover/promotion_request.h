@@ -9,14 +9,16 @@
 #include <string>
 #include <string_view>
 
+#include "server/exec/node_context.h"
+
 namespace quoris::server {
 
-class NodeContext;
+struct SwitchoverParts;
 
 inline constexpr std::string_view kFailoverIdMismatch =
     "ERR PSYNC FAILOVER replid must match my replid.";
 
 // REQUIRES: context.may_block().
-void accept_failover(NodeContext& context, std::string id, int64_t next_byte);
+void accept_failover(ContextOf<SwitchoverParts> context, std::string id, int64_t next_byte);
 
 }  // namespace quoris::server

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "admin/modules.h"
 #include "sentinel/master_handover.h"
 #include "server/connection/dismissal.h"
+#include "switchover/parts.h"
 
 namespace quoris::server {
 

@@ -12,11 +12,11 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SwitchoverParts;
 
 class StrandedClients {
  public:
-  explicit StrandedClients(Modules& node) : node_(node) {}
+  explicit StrandedClients(SwitchoverParts& node) : node_(node) {}
 
   // Called on every node when its site begins to follow.
   void release();
@@ -27,7 +27,7 @@ class StrandedClients {
   void tick();
 
  private:
-  Modules& node_;
+  SwitchoverParts& node_;
   std::vector<SessionId> subscribers_;  // closed at the next tick, behind +switch-master
   std::optional<PeerProbe> kill_;
 };

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -14,6 +13,7 @@
 #include "sites/followers/followers.h"
 #include "sites/journal/journal_client.h"
 #include "switchover/failover.h"
+#include "switchover/parts.h"
 #include "switchover/switchover_setting.h"
 #include "view/barrier.h"
 #include "view/members.h"
@@ -28,7 +28,7 @@ constexpr uint64_t kTargetProbeGapMaxMs = 1'000;
 
 }  // namespace
 
-std::string switchover_obstacle(Modules& node, bool is_forced) {
+std::string switchover_obstacle(SwitchoverParts& node, bool is_forced) {
   if (!node.runtime.values().replica_read_only) {
     return "replica-read-only is off, so both sites would take writes";
   }
@@ -46,7 +46,8 @@ std::string switchover_obstacle(Modules& node, bool is_forced) {
   return {};
 }
 
-SwitchoverAttempt::SwitchoverAttempt(Modules& node, const FailoverRequest& request, Begun begun)
+SwitchoverAttempt::SwitchoverAttempt(SwitchoverParts& node, const FailoverRequest& request,
+                                     Begun begun)
     : node_(node),
       timeout_ms_(request.timeout_ms),
       is_forced_(request.is_forced),

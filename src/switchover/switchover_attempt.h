@@ -20,7 +20,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct SwitchoverParts;
 
 struct FailoverRequest {
   std::vector<HostPort> targets{};  // the first one that catches up takes over
@@ -29,14 +29,14 @@ struct FailoverRequest {
 };
 
 // Returns why a switchover could lose writes now, or an empty string.
-[[nodiscard]] std::string switchover_obstacle(Modules& node, bool is_forced);
+[[nodiscard]] std::string switchover_obstacle(SwitchoverParts& node, bool is_forced);
 
 class SwitchoverAttempt {
  public:
   // In a cluster, receives the reason if the pause could not be committed, or an empty string.
   using Begun = std::function<void(const std::string& error)>;
 
-  SwitchoverAttempt(Modules& node, const FailoverRequest& request, Begun begun);
+  SwitchoverAttempt(SwitchoverParts& node, const FailoverRequest& request, Begun begun);
 
   [[nodiscard]] uint64_t number() const { return number_; }
 
@@ -66,7 +66,7 @@ class SwitchoverAttempt {
   [[nodiscard]] bool has_caught_up(const Target& target) const;
   void demote(const Target& target);
 
-  Modules& node_;
+  SwitchoverParts& node_;
   uint64_t timeout_ms_;
   bool is_forced_;
   uint64_t number_;

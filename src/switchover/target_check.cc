@@ -4,13 +4,14 @@
 
 #include <utility>
 
-#include "admin/modules.h"
 #include "sites/journal/journal_client.h"
 #include "store/journal/unportable_commands.h"
+#include "switchover/parts.h"
 
 namespace quoris::server {
 
-TargetCheck::TargetCheck(Modules& node, HostPort target) : node_(node), target_(std::move(target)) {
+TargetCheck::TargetCheck(SwitchoverParts& node, HostPort target)
+    : node_(node), target_(std::move(target)) {
   node.journal.submit({.bytes_max = kJournalReadBytesMax},
                       [self = self_.ref()](const JournalAnswer& answer) {
                         if (TargetCheck* const check = self.get()) check->ask_target(answer);

@@ -15,11 +15,11 @@
 namespace quoris::server {
 
 struct JournalAnswer;
-struct Modules;
+struct SwitchoverParts;
 
 class TargetCheck {
  public:
-  TargetCheck(Modules& node, HostPort target);
+  TargetCheck(SwitchoverParts& node, HostPort target);
 
   [[nodiscard]] const HostPort& target() const { return target_; }
 
@@ -29,7 +29,7 @@ class TargetCheck {
  private:
   void ask_target(const JournalAnswer& journal);
 
-  Modules& node_;
+  SwitchoverParts& node_;
   HostPort target_;
   std::vector<std::string> names_;
   std::optional<PeerProbe> probe_;

@@ -6,16 +6,15 @@
 #include <memory>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/join_strings.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "config/map_watch.h"
+#include "routing/shared_data.h"
 #include "server/exec/node_context.h"
 #include "view/members.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -45,7 +44,7 @@ struct BarrierAnswer {
 
 // Shared by the callbacks of the polls.
 struct BarrierWait {
-  Modules& node;
+  NodeView& node;
   Barrier barrier;
   std::string query;
   uint64_t deadline_ns = 0;
@@ -78,7 +77,7 @@ void schedule_barrier_poll(const std::shared_ptr<BarrierWait>& wait, uint64_t de
 
 void on_barrier_answers(const std::shared_ptr<BarrierWait>& wait,
                         const std::vector<std::string>& answers) {
-  Modules& node = wait->node;
+  NodeView& node = wait->node;
   for (const std::string& encoded : answers) {
     const auto answer = decode_fields<BarrierAnswer>(encoded);
     if (!answer || !answer->has_passed) continue;
@@ -114,7 +113,7 @@ void poll_barrier(const std::shared_ptr<BarrierWait>& wait) {
 
 }  // namespace
 
-void await_barrier(Modules& node, Barrier barrier) {
+void await_barrier(NodeView& node, Barrier barrier) {
   const BarrierQuery query{.version = node.runtime.cluster()->map().version,
                            .drains_writes = barrier.drains_writes,
                            .settings = barrier.settings};
@@ -126,8 +125,8 @@ void await_barrier(Modules& node, Barrier barrier) {
                         0);
 }
 
-std::function<void(const ChangeDone&)> await_members(NodeContext& context) {
-  Modules& node = context.node();
+std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context) {
+  NodeView& node = context.node();
   if (!may_await_members(context)) return {};
   return [&node](const ChangeDone& done) {
     await_barrier(node, {.timeout_ns = kNsPerSecond / 2,
@@ -135,21 +134,20 @@ std::function<void(const ChangeDone&)> await_members(NodeContext& context) {
   };
 }
 
-void answer_barrier(Modules& node, const member::Notification& question) {
+void answer_barrier(NodeView& node, const member::Notification& question,
+                    const AppliedMap& applied) {
   const auto query = decode_fields<BarrierQuery>(question.subject);
   if (!query) return;
   SharedData& shared = *node.shared_data;
-  const MapConfig& config = node.map_watch->config;
-  node.cluster_admin->pause().refresh();
   BarrierAnswer answer{.node = node.runtime.cluster()->number(),
-                       .has_passed = config.seen() >= query->version,
+                       .has_passed = applied.version >= query->version,
                        .failure = {}};
   if (query->drains_writes && (!node.runtime.is_paused() || has_unfinished_writes(shared) ||
                                has_unfinished_function_change(node.connections.clients()))) {
     answer.has_passed = false;
   }
   for (const std::string& name : query->settings) {
-    if (answer.failure.empty()) answer.failure = config.failure(name);
+    if (answer.failure.empty()) answer.failure = applied.failure(name);
   }
   shared.node_queries().answer(question, encode_fields(answer));
 }

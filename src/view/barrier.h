@@ -9,13 +9,15 @@
 #include <string>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/units.h"
 #include "cluster/member/notification.h"
+#include "server/exec/node_context.h"
 #include "view/map_changes.h"
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 struct Barrier {
   // Also waits until each member is paused, and has no write in flight, no hint to deliver and no
@@ -33,12 +35,20 @@ struct Barrier {
 };
 
 // REQUIRES: this node is a member.
-void await_barrier(Modules& node, Barrier barrier);
+void await_barrier(NodeView& node, Barrier barrier);
 
 // Returns a sequel for change_map() that waits briefly until the other members have the change, so
 // that the client's next connection finds it on any node. It never fails.
-[[nodiscard]] std::function<void(const ChangeDone&)> await_members(NodeContext& context);
+[[nodiscard]] std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context);
 
-void answer_barrier(Modules& node, const member::Notification& question);
+// How far this node has put the cluster map in force.
+struct AppliedMap {
+  LogIndex version{0};
+  // Returns why a setting could not be applied, or an empty string.
+  std::function<std::string(const std::string& name)> failure;
+};
+
+void answer_barrier(NodeView& node, const member::Notification& question,
+                    const AppliedMap& applied);
 
 }  // namespace quoris::server

@@ -4,8 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/host_port.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/tls_ports.h"
@@ -13,6 +11,7 @@
 #include "server/settings/versions.h"
 #include "server/storage/replica_memory.h"
 #include "view/keyspace_figures.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
@@ -26,7 +25,7 @@ std::string local_host(const Stream& client) {
 
 }  // namespace
 
-ClusterView cluster_view(Modules& node) {
+ClusterView cluster_view(NodeView& node) {
   if (node.runtime.cluster() != nullptr) return node.runtime.cluster()->view();
   // The host stays empty, as in Redis for a node that has not met another. Clients then use the
   // address that they connected to.
@@ -43,7 +42,7 @@ ClusterView cluster_view(Modules& node) {
   return view;
 }
 
-ClusterView cluster_view_for(Modules& node, const Session& client) {
+ClusterView cluster_view_for(NodeView& node, const Session& client) {
   ClusterView view = cluster_view_for(node, client.stream());
   if (client.is_on_slots_port()) view.master = topology::kNoNode;
   if (const member::Member* const cluster = node.runtime.cluster()) {
@@ -52,7 +51,7 @@ ClusterView cluster_view_for(Modules& node, const Session& client) {
   return view;
 }
 
-ClusterView cluster_view_for(Modules& node, const Stream& client) {
+ClusterView cluster_view_for(NodeView& node, const Stream& client) {
   ClusterView view = cluster_view(node);
   view.is_for_tls = client.is_encrypted();
   view.master = sole_master(node);
@@ -73,7 +72,7 @@ void fill_own_address(const Stream& client, ClusterView& view) {
   view.lone.members.front().addresses.announce_host = local_host(client);
 }
 
-std::vector<member::MemberDetails> details_of_members(Modules& node, const ClusterView& view) {
+std::vector<member::MemberDetails> details_of_members(NodeView& node, const ClusterView& view) {
   std::vector<member::MemberDetails> all;
   for (const topology::Member& member : view.map().members) {
     member::MemberDetails& details = all.emplace_back();
@@ -85,12 +84,12 @@ std::vector<member::MemberDetails> details_of_members(Modules& node, const Clust
   return all;
 }
 
-NodeNumber sole_master(Modules& node) {
+NodeNumber sole_master(NodeView& node) {
   const member::Member* const cluster = node.runtime.cluster();
   const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
                                cluster->map().shares_data() &&
                                names_one_master(node.runtime.values());
-  return serves_all_keys ? node.cluster_admin->master_handover().master() : topology::kNoNode;
+  return serves_all_keys ? node.owner.shown_master() : topology::kNoNode;
 }
 
 bool has_current_map(const member::Member& cluster) {

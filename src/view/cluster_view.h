@@ -20,18 +20,18 @@ class Member;
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 using member::ClusterView;
 
 // Returns this node's view. A standalone node appears as the only member and its own leader.
-[[nodiscard]] ClusterView cluster_view(Modules& node);
+[[nodiscard]] ClusterView cluster_view(NodeView& node);
 
 // Returns the view for a reply that tells `client` where to connect. A first node that listens on
 // all interfaces knows only 127.0.0.1 as its address until another node contacts it, so it is shown
 // at the address that the client connected to.
-[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Session& client);
-[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Stream& client);
+[[nodiscard]] ClusterView cluster_view_for(NodeView& node, const Session& client);
+[[nodiscard]] ClusterView cluster_view_for(NodeView& node, const Stream& client);
 
 // If this node has no cluster map, shows it at the address that `client` connected to.
 void fill_own_address(const Stream& client, ClusterView& view);
@@ -39,13 +39,13 @@ void fill_own_address(const Stream& client, ClusterView& view);
 // Returns the member shown on the usual port as the master of all slots. If any node answers for
 // all keys there must be one master, or clients that query every master would count keys twice.
 // Returns kNoNode if nodes answer only for their own keys; each of them is then a master.
-[[nodiscard]] NodeNumber sole_master(Modules& node);
+[[nodiscard]] NodeNumber sole_master(NodeView& node);
 
 // Returns false while a restarted node may still have an outdated map.
 [[nodiscard]] bool has_current_map(const member::Member& cluster);
 
 // Returns what this node knows about each member of the view, in map order.
-[[nodiscard]] std::vector<member::MemberDetails> details_of_members(Modules& node,
+[[nodiscard]] std::vector<member::MemberDetails> details_of_members(NodeView& node,
                                                                     const ClusterView& view);
 
 // Returns the directory for the view's client. It refers to the view's map.

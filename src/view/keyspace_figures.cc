@@ -5,9 +5,9 @@
 #include <map>
 #include <utility>
 
-#include "admin/modules.h"
 #include "store/link_marker_key.h"
 #include "view/memory_figures.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -18,7 +18,7 @@ int64_t mean_ttl_ms(const store::Keyspace& keyspace, int64_t now_ms) {
 
 }  // namespace
 
-std::vector<KeyCounts> key_counts(Modules& node, PartitionIndex partition) {
+std::vector<KeyCounts> key_counts(NodeView& node, PartitionIndex partition) {
   const store::PartitionLayout layout = node.runtime.layout();
   store::Store& store = node.storage.store();
   std::vector<KeyCounts> counts;
@@ -56,7 +56,7 @@ std::vector<ShownDatabase> sum_by_database(std::span<const KeyCounts> counts, in
   return shown;
 }
 
-uint64_t expired_backlog(Modules& node) {
+uint64_t expired_backlog(NodeView& node) {
   store::Store& store = node.storage.store();
   uint64_t keys = 0;
   for (const DbIndex db : store.created()) {
@@ -65,7 +65,7 @@ uint64_t expired_backlog(Modules& node) {
   return keys;
 }
 
-double expired_percent(Modules& node) {
+double expired_percent(NodeView& node) {
   store::Store& store = node.storage.store();
   uint64_t expiring = 0;
   for (const DbIndex db : store.created()) expiring += store.db(db).expiring();
@@ -73,7 +73,7 @@ double expired_percent(Modules& node) {
   return std::min(100 * ratio(expired_backlog(node), expiring), 100.0);
 }
 
-uint64_t held_keys(Modules& node) {
+uint64_t held_keys(NodeView& node) {
   uint64_t keys = 0;
   for (const DbIndex db : node.storage.store().created()) {
     if (!node.storage.holds_client_keys(db)) continue;
@@ -83,7 +83,7 @@ uint64_t held_keys(Modules& node) {
   return keys;
 }
 
-std::vector<ShownDatabase> shown_databases(Modules& node) {
+std::vector<ShownDatabase> shown_databases(NodeView& node) {
   if (node.shared_data != nullptr) {
     std::vector<KeyCounts> led;
     for (uint16_t partition = 0; partition < node.runtime.partitions(); ++partition) {

@@ -11,16 +11,16 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 // Keys past their time that nobody has removed yet; no client sees them. An estimate.
-[[nodiscard]] uint64_t expired_backlog(Modules& node);
+[[nodiscard]] uint64_t expired_backlog(NodeView& node);
 
 // The same as a percentage of the keys with an expiry.
-[[nodiscard]] double expired_percent(Modules& node);
+[[nodiscard]] double expired_percent(NodeView& node);
 
 // Keys that this node holds, copies of what others lead included.
-[[nodiscard]] uint64_t held_keys(Modules& node);
+[[nodiscard]] uint64_t held_keys(NodeView& node);
 
 struct KeyspaceTotals {
   uint64_t keys = 0;
@@ -47,12 +47,12 @@ struct KeyCounts {
 };
 
 // Returns the counts of the databases that have keys in this node's replica of the partition.
-[[nodiscard]] std::vector<KeyCounts> key_counts(Modules& node, PartitionIndex partition);
+[[nodiscard]] std::vector<KeyCounts> key_counts(NodeView& node, PartitionIndex partition);
 
 [[nodiscard]] std::vector<ShownDatabase> sum_by_database(std::span<const KeyCounts> counts,
                                                          int64_t now_ms);
 
 // Those that have keys of this node's.
-[[nodiscard]] std::vector<ShownDatabase> shown_databases(Modules& node);
+[[nodiscard]] std::vector<ShownDatabase> shown_databases(NodeView& node);
 
 }  // namespace quoris::server

@@ -5,11 +5,10 @@
 #include <memory>
 #include <utility>
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
-#include "config/map_watch.h"
 #include "server/exec/node_context.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -19,7 +18,7 @@ namespace errors = command::errors;
 // The state of a map change. It lives only while the client waits, so a proposal may outlive it if
 // the client disconnects or is unblocked, or the node shuts down.
 struct AwaitedChange {
-  Modules& node;
+  NodeView& node;
   SessionId session{0};
   std::vector<ChangeStep> steps;
   std::function<void(const ChangeDone&)> then;
@@ -43,9 +42,7 @@ void end(const std::shared_ptr<AwaitedChange>& waiter, std::string error) {
   Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
   // Apply the new map now, so that the client's next command sees the change.
-  waiter->node.map_watch->settings.refresh();
-  waiter->node.map_watch->functions.refresh();
-  waiter->node.map_watch->users.refresh();
+  waiter->node.owner.apply_changed_map();
   waiter->error = std::move(error);
   waiter->node.connections.clients().unblock(*session, UnblockReason::ready);
 }
@@ -117,10 +114,10 @@ ChangeStep set_to(std::string name, std::optional<std::string> value) {
   };
 }
 
-void change_map(NodeContext& context, std::vector<ChangeStep> steps,
+void change_map(ContextOf<NodeView> context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply,
                 std::function<void(const ChangeDone&)> then) {
-  Modules& node = context.node();
+  NodeView& node = context.node();
   const auto waiter = std::make_shared<AwaitedChange>(
       AwaitedChange{.node = node,
                     .session = context.session().id(),
@@ -146,7 +143,7 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
   go_on(waiter);
 }
 
-std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
+std::shared_ptr<void> start_map_change(NodeView& node, std::vector<ChangeStep> steps,
                                        std::function<void(const ChangeDone&)> then,
                                        ChangeDone done) {
   auto waiter = std::make_shared<AwaitedChange>(AwaitedChange{.node = node,

@@ -13,11 +13,11 @@
 
 #include "cluster/topology/map_change.h"
 #include "resp/reply_writer.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 // Builds one change from the current map. Returns nullopt if no change is needed.
 using ChangeStep = std::function<std::optional<topology::MapChange>(const topology::ClusterMap&)>;
@@ -35,12 +35,12 @@ using ChangeDone = std::function<void(std::string error)>;
 // applied on this node. An error skips the remaining steps. `then`, if given, runs after the last
 // step, and the client waits for it too.
 // REQUIRES: this node is a member.
-void change_map(NodeContext& context, std::vector<ChangeStep> steps,
+void change_map(ContextOf<NodeView> context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply = {},
                 std::function<void(const ChangeDone&)> then = {});
 
 // The same for a client without a session. Dropping the result skips later steps and `done`.
-[[nodiscard]] std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
+[[nodiscard]] std::shared_ptr<void> start_map_change(NodeView& node, std::vector<ChangeStep> steps,
                                                      std::function<void(const ChangeDone&)> then,
                                                      ChangeDone done);
 

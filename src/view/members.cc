@@ -5,16 +5,35 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/cluster/cluster_commands.h"
-#include "admin/modules.h"
 #include "base/join_strings.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/exec/node_context.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
-bool may_query_members(NodeContext& context) {
+member::Member* clustered(ContextOf<NodeView> context) {
+  member::Member* cluster = context.node().runtime.cluster();
+  if (cluster == nullptr) context.reply().error(command::errors::kNoCluster);
+  return cluster;
+}
+
+member::Member* in_cluster_mode(ContextOf<NodeView> context) {
+  if (context.node().runtime.reports_cluster_mode(context.session().port))
+    return context.node().runtime.cluster();
+  context.reply().error(command::errors::kNoCluster);
+  return nullptr;
+}
+
+member::Member* as_member(ContextOf<NodeView> context) {
+  member::Member* cluster = clustered(context);
+  if (cluster == nullptr || cluster->is_member()) return cluster;
+  context.reply().error(command::errors::kNotLetIn);
+  return nullptr;
+}
+
+bool may_query_members(ContextOf<NodeView> context) {
   const member::Member* const cluster = as_member(context);
   if (cluster == nullptr) return false;
   if (!context.may_block()) {
@@ -29,17 +48,17 @@ bool may_query_members(NodeContext& context) {
   return false;
 }
 
-bool may_await_members(NodeContext& context) {
+bool may_await_members(ContextOf<NodeView> context) {
   return context.node().shared_data != nullptr && context.may_block() &&
          !context.session().policy.ignores_replies && !context.node().exec.scripts().is_running();
 }
 
-LaterReply::LaterReply(NodeContext& context)
+LaterReply::LaterReply(ContextOf<NodeView> context)
     : replies_(&context.node().connections.replies()),
       slot_(replies_->open_slot(context.session())),
       protocol_(context.session().protocol) {}
 
-LaterReply LaterReply::holding(NodeContext& context) {
+LaterReply LaterReply::holding(ContextOf<NodeView> context) {
   const LaterReply later(context);
   later.replies_->hold(context.session());
   return later;
@@ -52,7 +71,7 @@ void LaterReply::write(const std::function<void(resp::ReplyWriter&)>& writer) co
   replies_->fill(slot_, std::move(bytes));
 }
 
-std::vector<NodeNumber> missing_members(Modules& node, std::span<const NodeNumber> heard) {
+std::vector<NodeNumber> missing_members(NodeView& node, std::span<const NodeNumber> heard) {
   const member::Member& cluster = *node.runtime.cluster();
   std::vector<NodeNumber> missing;
   for (const topology::Member& member : cluster.map().members) {
@@ -64,7 +83,7 @@ std::vector<NodeNumber> missing_members(Modules& node, std::span<const NodeNumbe
   return missing;
 }
 
-std::string member_names(Modules& node, std::span<const NodeNumber> members) {
+std::string member_names(NodeView& node, std::span<const NodeNumber> members) {
   std::vector<std::string> names;
   for (const NodeNumber number : members) {
     const topology::Member* const member = node.runtime.cluster()->map().find(number);

@@ -6,15 +6,15 @@
 #include <array>
 #include <map>
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
 namespace {
 
-std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures,
+std::vector<MemoryPart> memory_parts(NodeView& node, const MemoryFigures& figures,
                                      const member::MemoryUse& use) {
   const BufferLimits& limits = node.storage.limits();
   const member::Member* const cluster = node.runtime.cluster();
@@ -62,7 +62,7 @@ double MemoryFigures::rss_overhead() const { return ratio(resident, allocator.re
 
 double MemoryFigures::fragmentation() const { return ratio(resident, used); }
 
-MemoryFigures memory_figures(Modules& node) {
+MemoryFigures memory_figures(NodeView& node) {
   MemoryFigures figures;
   figures.used = node.storage.used_memory();
   figures.startup = std::min(node.storage.startup_memory(), figures.used);

@@ -14,7 +14,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 struct DatabaseMemory {
   DbIndex db{0};
@@ -62,7 +62,7 @@ struct MemoryFigures {
 };
 
 // Asks system and allocator: tens of microseconds, and a walk over the sessions.
-[[nodiscard]] MemoryFigures memory_figures(Modules& node);
+[[nodiscard]] MemoryFigures memory_figures(NodeView& node);
 
 // a / b, 0 where b is.
 [[nodiscard]] double ratio(uint64_t a, uint64_t b);

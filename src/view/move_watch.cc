@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/operator_settings.h"
 #include "view/keyspace_figures.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {

@@ -11,12 +11,12 @@ class Member;
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 class MoveWatch {
  public:
   // `node` and `cluster` must outlive this object.
-  MoveWatch(Modules& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MoveWatch(NodeView& node, const member::Member& cluster) : node_(node), cluster_(cluster) {}
 
   // Updates the progress from a newer map.
   void refresh();
@@ -35,7 +35,7 @@ class MoveWatch {
  private:
   [[nodiscard]] uint64_t keys_per_replica() const;
 
-  Modules& node_;
+  NodeView& node_;
   const member::Member& cluster_;
   topology::MoveProgress progress_;
   LogIndex seen_{0};

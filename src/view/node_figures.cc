@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <vector>
 
-#include "admin/modules.h"
 #include "cluster/member/member.h"
-#include "config/map_watch.h"
 #include "routing/shared_data.h"
 #include "view/failures.h"
+#include "view/move_watch.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -26,23 +26,23 @@ std::vector<const CommandStats*> polling_stats(Runtime& runtime) {
 
 }  // namespace
 
-const std::string& shown_name(Modules& node) {
+const std::string& shown_name(NodeView& node) {
   return node.runtime.cluster() == nullptr ? node.runtime.node_id()
                                            : node.runtime.cluster()->name();
 }
 
-bool hears_majority(Modules& node) {
+bool hears_majority(NodeView& node) {
   const member::Member* const cluster = node.runtime.cluster();
   return cluster != nullptr && (cluster->has_lease() || cluster->is_held_back());
 }
 
-uint64_t client_requests(Modules& node) {
+uint64_t client_requests(NodeView& node) {
   uint64_t requests = node.runtime.stats().commands_processed;
   for (const CommandStats* const polled : polling_stats(node.runtime)) requests -= polled->calls;
   return requests;
 }
 
-Histogram client_latency(Modules& node) {
+Histogram client_latency(NodeView& node) {
   Histogram all;
   const auto add = [&all](const std::unique_ptr<Histogram>& some) {
     if (some) all.add(*some);
@@ -59,8 +59,8 @@ Histogram client_latency(Modules& node) {
   return all;
 }
 
-PlanStatus present_plan(Modules& node, const ClusterView& view) {
-  MoveWatch& watch = node.map_watch->moves;
+PlanStatus present_plan(NodeView& node, const ClusterView& view) {
+  MoveWatch& watch = *node.moves;
   PlanStatus shown{.plan = watch.plan(),
                    .moves = watch.stats(),
                    .details = details_of_members(node, view),
@@ -74,7 +74,7 @@ PlanStatus present_plan(Modules& node, const ClusterView& view) {
   return shown;
 }
 
-LocalReplicaCounts local_replica_counts(Modules& node) {
+LocalReplicaCounts local_replica_counts(NodeView& node) {
   SharedData& shared = *node.shared_data;
   const NodeNumber self = node.runtime.cluster()->number();
   LocalReplicaCounts replicas;

@@ -9,24 +9,24 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 // By which others know the node.
-[[nodiscard]] const std::string& shown_name(Modules& node);
+[[nodiscard]] const std::string& shown_name(NodeView& node);
 
 // The node hears a majority of its cluster. False: it runs alone.
-[[nodiscard]] bool hears_majority(Modules& node);
+[[nodiscard]] bool hears_majority(NodeView& node);
 
 // Counts the processed commands, except for those that the console polls.
-[[nodiscard]] uint64_t client_requests(Modules& node);
+[[nodiscard]] uint64_t client_requests(NodeView& node);
 
 // How long clients have waited, in nanoseconds. In a cluster: for requests on data, from their
 // beginning until their answer may leave, copies and all. Of a node that runs alone: as long as
 // the commands ran that client_requests() counts.
-[[nodiscard]] Histogram client_latency(Modules& node);
+[[nodiscard]] Histogram client_latency(NodeView& node);
 
 // All that is to be done by the map as it is. REQUIRES: the node is a member, `view` is its own.
-[[nodiscard]] PlanStatus present_plan(Modules& node, const ClusterView& view);
+[[nodiscard]] PlanStatus present_plan(NodeView& node, const ClusterView& view);
 
 // Copies that this node has, or is given.
 struct LocalReplicaCounts {
@@ -36,6 +36,6 @@ struct LocalReplicaCounts {
 };
 
 // REQUIRES: the node shares data.
-[[nodiscard]] LocalReplicaCounts local_replica_counts(Modules& node);
+[[nodiscard]] LocalReplicaCounts local_replica_counts(NodeView& node);
 
 }  // namespace quoris::server

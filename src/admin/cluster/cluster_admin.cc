@@ -3,7 +3,10 @@
 #include "admin/cluster_wide/cluster_slowlog.h"
 #include "admin/cluster_wide/remote_clients.h"
 #include "admin/modules.h"
+#include "config/map_watch.h"
+#include "monitoring/cluster_reports.h"
 #include "monitoring/disk_report.h"
+#include "sentinel/sentinel.h"
 #include "sites/followers/followers.h"
 #include "sites/journal/disk_backlog.h"
 #include "sites/replicaof/replicaof.h"
@@ -13,20 +16,35 @@ namespace quoris::server {
 
 void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   using Kind = member::Notification::Kind;
-  if (notification.kind == Kind::barrier) return answer_barrier(node_, notification);
+  Sentinel& sentinel = *node_.sentinel;
+  ClusterReports& reports = *node_.reports;
+  if (notification.kind == Kind::barrier) return on_barrier(notification);
   if (notification.kind == Kind::followers) return node_.followers->on_report(notification.text);
   if (notification.kind == Kind::backlog_read) return node_.disk_backlog->answer(notification);
   if (notification.kind == Kind::disk_query) return answer_disk_query(node_, notification);
   if (notification.kind == Kind::slowlog) return answer_slowlog_query(node_, notification);
-  if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
-  if (notification.kind == Kind::keyspace) return keyspace_.answer(notification);
+  if (notification.kind == Kind::monitor) return reports.monitor.on_subscription(notification);
+  if (notification.kind == Kind::keyspace) return reports.keyspace.answer(notification);
   if (notification.kind == Kind::client_action) return answer_client_action(node_, notification);
-  if (notification.kind == Kind::dismissal) return master_handover_.answer(notification);
-  if (notification.kind == Kind::offsets) return master_offsets_.answer(notification);
-  if (notification.kind == Kind::split_preview) return split_preview_.answer(notification);
+  if (notification.kind == Kind::dismissal) return sentinel.handover.answer(notification);
+  if (notification.kind == Kind::offsets) return sentinel.offsets.answer(notification);
+  if (notification.kind == Kind::split_preview) return reports.split_preview.answer(notification);
   if (notification.kind == Kind::link_hold) return node_.replicaof.on_hold();
   if (notification.kind == Kind::link_status) return node_.replicaof.on_report(notification.text);
-  monitor_.on_line(notification);
+  reports.monitor.on_line(notification);
+}
+
+void ClusterAdmin::on_barrier(const member::Notification& question) {
+  pause_.refresh();
+  const MapConfig& config = node_.map_watch->config;
+  const auto failure = [&config](const std::string& name) { return config.failure(name); };
+  answer_barrier(node_, question, {.version = config.seen(), .failure = failure});
+}
+
+void ClusterAdmin::refresh() {
+  node_.sentinel->refresh();
+  node_.reports->monitor.drop_expired();
+  pause_.refresh();
 }
 
 }  // namespace quoris::server

@@ -18,6 +18,7 @@
 #include "sentinel/master_queries.h"
 #include "server/exec/node_context.h"
 #include "view/cluster_replies.h"
+#include "view/members.h"
 
 namespace quoris::server {
 namespace {
@@ -133,26 +134,6 @@ constexpr auto kNotOurs = std::to_array<NotOurs>({
 });
 
 }  // namespace
-
-member::Member* clustered(NodeContext& context) {
-  member::Member* cluster = context.node().runtime.cluster();
-  if (cluster == nullptr) context.reply().error(errors::kNoCluster);
-  return cluster;
-}
-
-member::Member* in_cluster_mode(NodeContext& context) {
-  if (context.node().runtime.reports_cluster_mode(context.session().port))
-    return context.node().runtime.cluster();
-  context.reply().error(errors::kNoCluster);
-  return nullptr;
-}
-
-member::Member* as_member(NodeContext& context) {
-  member::Member* cluster = clustered(context);
-  if (cluster == nullptr || cluster->is_member()) return cluster;
-  context.reply().error(errors::kNotLetIn);
-  return nullptr;
-}
 
 void handle_cluster_info(NodeContext& context) {
   const member::Member* cluster = in_cluster_mode(context);

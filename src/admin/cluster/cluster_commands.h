@@ -9,7 +9,6 @@
 #include "server/connection/session.h"
 
 namespace quoris::member {
-class Member;
 struct Notification;
 }  // namespace quoris::member
 
@@ -68,12 +67,5 @@ void handle_repair_now(NodeContext& context);
 void handle_repair_pause(NodeContext& context);
 void handle_repair_resume(NodeContext& context);
 void handle_repair_status(NodeContext& context);
-
-// Returns this node's cluster state. On a standalone node, writes an error and returns null.
-[[nodiscard]] member::Member* clustered(NodeContext& context);
-// Like clustered(), for the commands of Redis Cluster: also fails with cluster-client-mode single.
-[[nodiscard]] member::Member* in_cluster_mode(NodeContext& context);
-// Like clustered(), but also fails if this node has not been admitted yet.
-[[nodiscard]] member::Member* as_member(NodeContext& context);
 
 }  // namespace quoris::server

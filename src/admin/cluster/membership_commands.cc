@@ -19,6 +19,7 @@
 #include "view/change_costs.h"
 #include "view/cluster_view.h"
 #include "view/map_changes.h"
+#include "view/members.h"
 
 namespace quoris::server {
 namespace {

@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
 #include "admin/cluster/cluster_commands.h"
 #include "admin/modules.h"
 #include "base/text.h"
@@ -24,12 +23,13 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
-#include "config/map_watch.h"
+#include "monitoring/cluster_reports.h"
 #include "server/exec/node_context.h"
 #include "server/settings/versions.h"
 #include "view/failures.h"
 #include "view/map_changes.h"
 #include "view/members.h"
+#include "view/move_watch.h"
 #include "view/node_figures.h"
 #include "view/node_table.h"
 
@@ -245,7 +245,7 @@ void reply_to_dry_run(NodeContext& context, const Supposition& supposition, Clus
                                                                         : "";
   if (!refusal.empty())
     return seconds ? context.reply().error(refusal) : write_plan(context.reply(), map, shown);
-  context.node().cluster_admin->split_preview().start(
+  context.node().reports->split_preview.start(
       context, seconds.value_or(SplitPreview::kSecondsDefault),
       [after = std::move(map), plan = std::move(shown)](Fields& fields) {
         write_plan(fields, after, plan);
@@ -274,7 +274,7 @@ void handle_cluster_plan(NodeContext& context) {
   shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
   shown.losses = domain_losses_after(*supposed, shown.plan);
-  shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
+  shown.moves = context.node().moves->forecast(*supposed, shown.plan);
   if (topology::is_split(*supposed) && !topology::is_split(view.map())) {
     shown.split = {.state = "due", .detail = "this change splits the data, which can't be undone"};
     const std::string veto = topology::declaration_against_split(view.map(), false);

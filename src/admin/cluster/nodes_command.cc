@@ -5,11 +5,11 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
-#include "config/map_watch.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
 #include "server/exec/watching.h"
 #include "view/failures.h"
+#include "view/move_watch.h"
 #include "view/node_table.h"
 
 namespace quoris::server {
@@ -21,7 +21,7 @@ using command::is;
 // Returns the rebalancing progress, which is empty if this node is standalone or not admitted yet.
 topology::MoveStats moves_of(Modules& node) {
   const bool is_member = node.runtime.cluster() != nullptr && node.runtime.cluster()->is_member();
-  return is_member ? node.map_watch->moves.stats() : topology::MoveStats();
+  return is_member ? node.moves->stats() : topology::MoveStats();
 }
 
 }  // namespace

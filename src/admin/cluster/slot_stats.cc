@@ -15,6 +15,7 @@
 #include "command/data_context.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
+#include "view/members.h"
 
 namespace quoris::server {
 namespace {

@@ -16,6 +16,7 @@
 #include "server/exec/node_context.h"
 #include "server/storage/room_meter.h"
 #include "view/map_changes.h"
+#include "view/members.h"
 
 namespace quoris::server {
 namespace {

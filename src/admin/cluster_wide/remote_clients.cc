@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
-#include "admin/cluster/cluster_admin.h"
 #include "admin/commands/client_filter.h"
 #include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/node_context.h"
 #include "view/members.h"
 
@@ -41,8 +41,8 @@ struct ClientAnswer {
 bool act_on_own_client(Modules& node, const ClientQuery& query) {
   Session* const session = node.connections.clients().find(query.id);
   if (session == nullptr) {
-    return query.action == ClientAction::kill && node.cluster_admin != nullptr &&
-           node.cluster_admin->sentinel_port().close(query.id);
+    return query.action == ClientAction::kill && node.sentinel != nullptr &&
+           node.sentinel->port.close(query.id);
   }
   if (query.action == ClientAction::kill) {
     if (session->closes_now()) return false;

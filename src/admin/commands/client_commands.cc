@@ -11,6 +11,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/client_list.h"
 #include "server/exec/node_context.h"
 #include "switchover/foreign_sentinels.h"
@@ -79,7 +80,7 @@ void list_by_id(NodeContext& context) {
     Session* session = node.connections.clients().find(wanted);
     if (session != nullptr && is_listed(context, *session)) lines += listed_line(context, *session);
     if (node.cluster_admin == nullptr) continue;
-    const SentinelClient* client = node.cluster_admin->sentinel_port().find(wanted);
+    const SentinelClient* client = node.sentinel->port.find(wanted);
     if (client != nullptr) lines += client->line(node.runtime.now_ms()) + '\n';
   }
   context.reply().verbatim("txt", lines);

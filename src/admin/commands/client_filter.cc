@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "admin/cluster/cluster_admin.h"
 #include "admin/modules.h"
 #include "base/text.h"
 #include "command/valkey_errors.h"
+#include "sentinel/sentinel.h"
 #include "server/exec/watching.h"
 
 namespace quoris::server {
@@ -235,8 +235,8 @@ bool ClientFilter::matches(Modules& node, Session& session, const Session* calle
 }
 
 std::vector<const SentinelClient*> ClientFilter::sentinel_clients(Modules& node) const {
-  if (node.cluster_admin == nullptr) return {};
-  std::vector<const SentinelClient*> clients = node.cluster_admin->sentinel_port().all();
+  if (node.sentinel == nullptr) return {};
+  std::vector<const SentinelClient*> clients = node.sentinel->port.all();
   std::erase_if(clients, [&](const SentinelClient* client) {
     const ClientType type = client->subscriptions() > 0 ? ClientType::pubsub : ClientType::normal;
     return !all_hold(node, {.id = client->id,
@@ -277,7 +277,7 @@ uint64_t ClientFilter::kill(Modules& node, const Session* caller) const {
     ++killed;
   }
   for (const SentinelClient* client : sentinel_clients(node)) {
-    node.cluster_admin->sentinel_port().close(client->id);
+    node.sentinel->port.close(client->id);
     ++killed;
   }
   return killed;

@@ -10,6 +10,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "config/cluster_config.h"
+#include "config/map_config.h"
 #include "config/map_settings.h"
 #include "config/map_users.h"
 #include "server/exec/node_context.h"
@@ -80,28 +81,6 @@ void hide_secrets(NodeContext& context, std::vector<Settings::NamedText>& found)
 // The value of a setting that is a secret, or that is not known here: Redis's masterauth, a slip of
 // the pen. Where names and values don't pair, all that follows the name: a secret with a space in
 // it may have become two arguments.
-void redact_secrets(NodeContext& context, size_t first) {
-  const bool in_pairs = (context.count() - first) % 2 == 0;
-  for (size_t index = first; index < context.count(); ++index) {
-    const SettingRow* row = find_setting(context.argument(index));
-    const bool in_place_of_name = in_pairs && (index - first) % 2 == 0;
-    const bool is_secret = row == nullptr ? in_place_of_name : row->has(sensitive);
-    if (!is_secret) continue;
-    if (!in_pairs) return context.redact_from(index + 1);
-    context.redact(index + 1);
-  }
-}
-
-Status apply_on_edge(Modules& node, const SettingRow& row) {
-  if (!row.has(on_edge)) return ok();
-  const SettingValues& values = node.runtime.values();
-  if (row.name == "cluster-client-mode" && values.cluster_client_mode == ClusterClientMode::slots &&
-      !values.key_groups.empty()) {
-    return Error{Errc::invalid_argument, std::string(kGroupsExcludeSlots)};
-  }
-  return node.runtime.edge().apply_setting(row.name, node.runtime.values());
-}
-
 void handle_config_get(NodeContext& context) {
   std::vector<Settings::NamedText> found =
       context.node().runtime.settings().get(context.arguments().subspan(2));
@@ -154,7 +133,7 @@ void change_settings(NodeContext& context, std::span<const Settings::Change> cha
     return;
   }
   for (const SettingRow* row : changed) log_change(context, *row);
-  node.control.settings_changed();
+  node.owner.settings_changed();
   if (node.runtime.values().maxmemory != maxmemory) warn_of_low_maxmemory(node);
   if (cluster_wide != nullptr) return set_on_all_nodes(context, *cluster_wide);
   reply.ok();

@@ -12,13 +12,6 @@
 namespace quoris::server {
 
 class NodeContext;
-struct Modules;
-
-// Hides the secrets among the names and values that begin at argument `first`.
-void redact_secrets(NodeContext& context, size_t first);
-
-// Lets the node's edge act on a setting that has just changed, if it needs to.
-[[nodiscard]] Status apply_on_edge(Modules& node, const SettingRow& row);
 
 // Does the work of CONFIG SET, and replies.
 void change_settings(NodeContext& context, std::span<const Settings::Change> changes);

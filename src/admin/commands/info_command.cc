@@ -1,11 +1,11 @@
 // INFO, METRICS and STATUS: what a node tells of itself, for people and for programs.
 #include "admin/commands/info_command.h"
 
-#include "admin/cluster/cluster_admin.h"
 #include "admin/commands/monitoring_commands.h"
 #include "admin/modules.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "monitoring/cluster_reports.h"
 #include "monitoring/disk_report.h"
 #include "monitoring/info_sections.h"
 #include "monitoring/metrics.h"
@@ -18,21 +18,21 @@
 namespace quoris::server {
 
 void handle_info(NodeContext& context) {
-  if (answer_foreign_sentinel(context)) return;
   Modules& node = context.node();
   const auto names = context.arguments().subspan(1);
   const ClientPort port = context.session().port;
+  const auto text = [&] { return info_text(node, port, names); };
+  if (answer_foreign_sentinel(context, std::cref(text))) return;
   if (!may_await_members(context) || !asks_for_keyspace(names) ||
-      !node.cluster_admin->keyspace().needs_refresh(port)) {
-    return context.reply().verbatim("txt", info_text(node, port, names));
+      !node.reports->keyspace.needs_refresh(port)) {
+    return context.reply().verbatim("txt", text());
   }
-  node.cluster_admin->keyspace().refresh(
-      [&node, port, later = LaterReply::holding(context),
-       kept = std::vector<std::string>(names.begin(), names.end())] {
-        const std::vector<std::string_view> views(kept.begin(), kept.end());
-        later.write(
-            [&](resp::ReplyWriter& reply) { reply.verbatim("txt", info_text(node, port, views)); });
-      });
+  node.reports->keyspace.refresh([&node, port, later = LaterReply::holding(context),
+                                  kept = std::vector<std::string>(names.begin(), names.end())] {
+    const std::vector<std::string_view> views(kept.begin(), kept.end());
+    later.write(
+        [&](resp::ReplyWriter& reply) { reply.verbatim("txt", info_text(node, port, views)); });
+  });
 }
 
 void handle_metrics(NodeContext& context) {

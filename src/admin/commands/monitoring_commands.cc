@@ -1,9 +1,9 @@
 #include "admin/commands/monitoring_commands.h"
 
-#include "admin/cluster/cluster_admin.h"
 #include "admin/modules.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "monitoring/cluster_reports.h"
 #include "server/exec/node_context.h"
 
 namespace quoris::server {
@@ -20,8 +20,8 @@ void handle_monitor(NodeContext& context) {
   // A stream of lines has no end that EXEC could wait for.
   if (!context.may_block()) return context.reply().error(command::errors::kMonitorMayNotBlock);
   if (context.session().monitor) return;  // Redis, too, does not answer a second time
-  if (is_for_cluster && context.node().cluster_admin != nullptr) {
-    return context.node().cluster_admin->monitor().start(context);
+  if (is_for_cluster && context.node().reports != nullptr) {
+    return context.node().reports->monitor.start(context);
   }
   context.node().connections.clients().add_monitor(context.session());
   context.reply().ok();

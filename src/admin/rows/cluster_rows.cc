@@ -5,6 +5,7 @@
 #include <array>
 
 #include "admin/cluster/cluster_commands.h"
+#include "admin/modules.h"
 #include "admin/rows/rows.h"
 #include "command/row_parts.h"
 #include "config/cluster_config.h"
@@ -358,7 +359,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .complexity = "O(N), N being the nodes; replies once all live nodes have the change",
      .summary = "Changes settings on all nodes, present and future, or lists such settings.",
      .arguments = kClusterConfigArguments,
-     .node_handler = &handle_cluster_config},
+     .node_handler = &narrowed<handle_cluster_config>},
     not_ours_report("COUNT-FAILURE-REPORTS", kNodeIdArgument, "3.0.0"),
     {.name = "COUNTKEYSINSLOT",
      .arity = 3,

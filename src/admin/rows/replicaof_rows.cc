@@ -3,6 +3,7 @@
 
 #include "admin/commands/follower_commands.h"
 #include "admin/commands/replicaof_commands.h"
+#include "admin/modules.h"
 #include "admin/rows/rows.h"
 #include "base/text.h"
 #include "command/row_parts.h"
@@ -172,7 +173,7 @@ constexpr auto kReplicaRows = std::array{
                 .complexity = "O(1)",
                 .summary = "Swaps roles with a follower, without losing a write.",
                 .arguments = kSiteFailoverArguments,
-                .node_handler = &handle_failover},
+                .node_handler = &narrowed<handle_failover>},
     CommandSpec{.name = "REPLCONF",
                 .arity = -1,
                 .flags = admin | noscript | loading | stale | allow_busy,

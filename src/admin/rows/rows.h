@@ -6,7 +6,7 @@
 #include <span>
 
 #include "command/spec.h"
-#include "command/table.h"
+#include "config/command_table.h"
 
 namespace quoris::server {
 
@@ -29,8 +29,5 @@ namespace quoris::server {
 
 // All of them and those of src/command: what the table of a cluster's node is made of.
 [[nodiscard]] std::span<const std::span<const command::CommandSpec>> command_families();
-
-// A table of all of them, for whoever asks without a node.
-[[nodiscard]] const command::CommandTable& command_table();
 
 }  // namespace quoris::server

@@ -1,6 +1,7 @@
 // Command table rows of SENTINEL: the subcommands for service discovery and failover drills.
 #include <array>
 
+#include "admin/modules.h"
 #include "admin/rows/rows.h"
 #include "command/row_parts.h"
 #include "sentinel/sentinel_commands.h"
@@ -13,7 +14,7 @@ namespace {
 
 constexpr auto kMasterName = std::to_array<Argument>({{.name = "master-name"}});
 
-template <void (*kHandler)(NodeContext&)>
+template <void (*kHandler)(ContextOf<SentinelParts>)>
 void unless_standalone(NodeContext& context) {
   if (!refuse_sentinel_as_standalone(context)) kHandler(context);
 }

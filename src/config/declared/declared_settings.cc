@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "access/password.h"
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "base/join_strings.h"
 #include "base/units.h"
@@ -13,10 +12,11 @@
 #include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "server/settings/client_port.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
-DeclaredSettings::DeclaredSettings(Modules& node, member::Member& cluster)
+DeclaredSettings::DeclaredSettings(NodeView& node, member::Member& cluster)
     : runtime_(node.runtime),
       cluster_(cluster),
       declaration_(full_declaration(node.runtime.settings())),

@@ -16,12 +16,12 @@ class Member;
 namespace quoris::server {
 
 class Runtime;
-struct Modules;
+struct NodeView;
 
 class DeclaredSettings {
  public:
   // Both must outlive this object. REQUIRES: no map has been applied to the settings yet.
-  DeclaredSettings(Modules& node, member::Member& cluster);
+  DeclaredSettings(NodeView& node, member::Member& cluster);
 
   // Updates the conditions and the log for a newer map.
   void refresh();

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/time_share.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/stats/space_saving.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -18,7 +18,7 @@ constexpr uint64_t kCensusPauseUs = 1'000;
 
 class GroupCensus : public std::enable_shared_from_this<GroupCensus> {
  public:
-  GroupCensus(Modules& node, CensusRequest request)
+  GroupCensus(NodeView& node, CensusRequest request)
       : node_(node), request_(std::move(request)), began_us_(now_us()) {
     const member::Member& cluster = *node.runtime.cluster();
     const auto& partitions = cluster.map().partitions;
@@ -85,7 +85,7 @@ class GroupCensus : public std::enable_shared_from_this<GroupCensus> {
     return sizes;
   }
 
-  Modules& node_;
+  NodeView& node_;
   CensusRequest request_;
   uint64_t began_us_;
   std::vector<DbIndex> keyspaces_;  // those that are left; `cursor_` is in the last one
@@ -97,7 +97,7 @@ class GroupCensus : public std::enable_shared_from_this<GroupCensus> {
 
 }  // namespace
 
-std::shared_ptr<void> start_census(Modules& node, CensusRequest request) {
+std::shared_ptr<void> start_census(NodeView& node, CensusRequest request) {
   auto census = std::make_shared<GroupCensus>(node, std::move(request));
   census->schedule();
   return census;

@@ -15,7 +15,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 struct GroupSize {
   std::string name{};  // a long one is cut
@@ -35,6 +35,6 @@ struct CensusRequest {
 };
 
 // Dropping the result cancels the census. REQUIRES: the node serves replicated data.
-[[nodiscard]] std::shared_ptr<void> start_census(Modules& node, CensusRequest request);
+[[nodiscard]] std::shared_ptr<void> start_census(NodeView& node, CensusRequest request);
 
 }  // namespace quoris::server

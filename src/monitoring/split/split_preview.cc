@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "access/user.h"
-#include "admin/modules.h"
 #include "base/field_codec.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -24,6 +23,7 @@
 #include "server/exec/node_context.h"
 #include "server/stats/text_table.h"
 #include "view/memory_figures.h"
+#include "view/node_view.h"
 #include "view/reply_fields.h"
 
 namespace quoris::server {
@@ -88,7 +88,7 @@ std::vector<GroupSize> add_up_groups(const std::vector<PreviewAnswer>& answers) 
 // Lives while its client waits.
 class SplitPreview::Run : public std::enable_shared_from_this<Run> {
  public:
-  Run(Modules& node, SessionId session, PreviewQuery query)
+  Run(NodeView& node, SessionId session, PreviewQuery query)
       : node_(node),
         session_(session),
         query_(std::move(query)),
@@ -179,7 +179,7 @@ class SplitPreview::Run : public std::enable_shared_from_this<Run> {
     return lines;
   }
 
-  Modules& node_;
+  NodeView& node_;
   SessionId session_;
   PreviewQuery query_;
   std::vector<NodeNumber> nodes_;  // those that have answered every query
@@ -189,7 +189,7 @@ class SplitPreview::Run : public std::enable_shared_from_this<Run> {
   std::vector<GroupSize> groups_;
 };
 
-bool SplitPreview::is_permitted(NodeContext& context) {
+bool SplitPreview::is_permitted(ContextOf<NodeView> context) {
   constexpr std::array<std::string_view, 1> kHotKeysRequest{"HOTKEYS"};
   const access::User* const user = context.session().bound_by;
   if (user == nullptr) return true;
@@ -198,7 +198,7 @@ bool SplitPreview::is_permitted(NodeContext& context) {
   return hot_keys != nullptr && user->may_read_all(*hot_keys, kHotKeysRequest);
 }
 
-void SplitPreview::start(NodeContext& context, int64_t seconds, WritePlan write_plan) {
+void SplitPreview::start(ContextOf<NodeView> context, int64_t seconds, WritePlan write_plan) {
   auto* const unused = std::ranges::find_if(runs_, &std::weak_ptr<Run>::expired);
   if (unused == runs_.end()) return context.reply().error(kTooManyPreviews);
   const uint64_t reader = uint64_t{raw(node_.runtime.cluster()->number())} << 32 | ++started_;

@@ -10,6 +10,8 @@
 #include <functional>
 #include <memory>
 
+#include "server/exec/node_context.h"
+
 namespace quoris::member {
 struct Notification;
 }
@@ -17,8 +19,7 @@ struct Notification;
 namespace quoris::server {
 
 class Fields;
-class NodeContext;
-struct Modules;
+struct NodeView;
 
 class SplitPreview {
  public:
@@ -29,14 +30,14 @@ class SplitPreview {
 
   using WritePlan = std::function<void(Fields&)>;
 
-  explicit SplitPreview(Modules& node) : node_(node) {}
+  explicit SplitPreview(NodeView& node) : node_(node) {}
 
   // Returns true if the client may run HOTKEYS and read all keys: the reply shows key names.
-  [[nodiscard]] static bool is_permitted(NodeContext& context);
+  [[nodiscard]] static bool is_permitted(ContextOf<NodeView> context);
 
   // Blocks the client, and then replies with the fields of `write_plan` and its own.
   // REQUIRES: may_await_members().
-  void start(NodeContext& context, int64_t seconds, WritePlan write_plan);
+  void start(ContextOf<NodeView> context, int64_t seconds, WritePlan write_plan);
 
   // Answers a query of this node or another.
   void answer(const member::Notification& question);
@@ -44,7 +45,7 @@ class SplitPreview {
  private:
   class Run;
 
-  Modules& node_;
+  NodeView& node_;
   std::array<std::weak_ptr<Run>, kRunsMax> runs_;  // each belongs to its blocked client
   uint32_t started_ = 0;
   std::array<std::shared_ptr<void>, kRunsMax> censuses_;  // a further one cancels the oldest

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "base/join_strings.h"
 #include "base/memory_guard.h"
@@ -17,6 +16,7 @@
 #include "cluster/topology/key_groups.h"
 #include "monitoring/split/group_census.h"
 #include "monitoring/split/split_advice.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {

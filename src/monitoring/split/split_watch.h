@@ -12,11 +12,11 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 class SplitWatch {
  public:
-  explicit SplitWatch(Modules& node) : node_(node) {}
+  explicit SplitWatch(NodeView& node) : node_(node) {}
 
   // Called `hz` times a second with the monotonic time.
   void tick(uint64_t now_ms);
@@ -27,7 +27,7 @@ class SplitWatch {
   void watch_groups(uint64_t now_ms);
   void watch_sequencer(uint64_t now_ms);
 
-  Modules& node_;
+  NodeView& node_;
   uint64_t due_ms_ = 0;
 
   std::shared_ptr<void> census_;  // set while it runs

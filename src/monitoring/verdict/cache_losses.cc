@@ -1,10 +1,10 @@
 #include "monitoring/verdict/cache_losses.h"
 
-#include "admin/modules.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/losses.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 
@@ -14,7 +14,7 @@ bool tolerates_loss(const SettingValues& values) {
          !QUORIS_PLANTED("loss: a cache waits for consent");
 }
 
-void CacheLosses::tick(Modules& node, uint64_t now_ns) {
+void CacheLosses::tick(NodeView& node, uint64_t now_ns) {
   member::Member* const cluster = node.runtime.cluster();
   if (cluster == nullptr || is_proposing_ || !tolerates_loss(node.runtime.values())) return;
   if (!cluster->has_lease() || cluster->leader() != cluster->number()) return;

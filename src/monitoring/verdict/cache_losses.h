@@ -11,7 +11,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 struct SettingValues;
 
 // The node may evict any key or keeps no log, and `on-data-loss` is not `wait`.
@@ -22,7 +22,7 @@ class CacheLosses {
   static constexpr uint64_t kNoticeNs = uint64_t{3'600} * kNsPerSecond;
 
   // Called `hz` times a second with the monotonic time.
-  void tick(Modules& node, uint64_t now_ns);
+  void tick(NodeView& node, uint64_t now_ns);
 
   [[nodiscard]] std::optional<topology::MapChange> next_change(const topology::ClusterMap& map,
                                                                uint64_t now_ns);

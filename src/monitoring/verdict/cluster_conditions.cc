@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "admin/modules.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -14,13 +13,14 @@
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/split.h"
-#include "config/map_watch.h"
+#include "monitoring/parts.h"
 #include "monitoring/verdict/absent_members.h"
 #include "monitoring/verdict/loss_conditions.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "routing/shared_data.h"
 #include "view/cluster_replies.h"
 #include "view/failures.h"
+#include "view/move_watch.h"
 #include "view/node_figures.h"
 
 namespace quoris::server {
@@ -57,7 +57,7 @@ void add_peer_report(const member::Member& cluster, const topology::Member& peer
   }
 }
 
-void add_members(Modules& node, const ClusterView& view, const PlanStatus& shown,
+void add_members(MonitoringParts& node, const ClusterView& view, const PlanStatus& shown,
                  Verdict& verdict) {
   const std::vector<topology::Member>& members = view.map().members;
   for (size_t i = 0; i < members.size(); ++i) {
@@ -166,7 +166,7 @@ void add_plan(const ClusterView& view, const PlanStatus& shown, Verdict& verdict
   if (do_absences_explain_plan(view, shown)) blame_absence(added);
 }
 
-void add_replication(Modules& node, const ClusterView& view, Verdict& verdict) {
+void add_replication(MonitoringParts& node, const ClusterView& view, Verdict& verdict) {
   const member::Replication& replication = node.shared_data->replication();
   for (const member::PeerProgress& progress : replication.peer_progress()) {
     const topology::Member* const peer = view.map().find(progress.node);
@@ -215,12 +215,12 @@ void advise_split(const ClusterView& view, Verdict& verdict) {
 
 }  // namespace
 
-void add_cluster_conditions(Modules& node, Verdict& verdict) {
+void add_cluster_conditions(MonitoringParts& node, Verdict& verdict) {
   const ClusterView view = node.runtime.cluster()->view();
   const topology::ClusterMap& map = view.map();
   if (!map.is_founded()) return;
   PlanStatus shown = present_plan(node, view);
-  if (node.map_watch->moves.unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
+  if (node.moves->unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
   add_members(node, view, shown, verdict);
   add_loss_conditions(map, node.runtime.values(), verdict);
   add_availability(view, shown, verdict);

@@ -6,6 +6,6 @@
 namespace quoris::server {
 
 // REQUIRES: the node is a member, and `verdict` has its own conditions.
-void add_cluster_conditions(Modules& node, Verdict& verdict);
+void add_cluster_conditions(MonitoringParts& node, Verdict& verdict);
 
 }  // namespace quoris::server

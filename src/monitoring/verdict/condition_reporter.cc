@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "monitoring/cluster_reports.h"
+#include "monitoring/parts.h"
 #include "monitoring/verdict/node_conditions.h"
 
 namespace quoris::server {
@@ -30,10 +30,10 @@ std::vector<ReportedCondition> conditions_for_peers(const RaisedConditions& foun
 
 }  // namespace
 
-void ConditionReporter::tick(Modules& node, uint64_t now_ns) {
+void ConditionReporter::tick(MonitoringParts& node, uint64_t now_ns) {
   if (node.runtime.cluster() == nullptr) return;
   node.runtime.edge().run_unmetered([&] { refill_.tick(node, now_ns / kNsPerMs); });
-  node.cluster_admin->split_watch().tick(now_ns / kNsPerMs);
+  node.reports->split_watch.tick(now_ns / kNsPerMs);
   const RaisedConditions found = node_conditions(node);
   node.runtime.cluster()->report_conditions(conditions_for_peers(found));
 

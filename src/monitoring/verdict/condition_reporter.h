@@ -9,12 +9,12 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 class ConditionReporter {
  public:
   // Called `hz` times a second with the monotonic time.
-  void tick(Modules& node, uint64_t now_ns);
+  void tick(MonitoringParts& node, uint64_t now_ns);
 
  private:
   RefillWatch refill_;

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
 #include "server/exec/min_replicas.h"
 #include "server/storage/indexing.h"
@@ -37,14 +37,14 @@ void find_gate_reasons(const WriteGate& gate, RaisedConditions& found) {
   if (found.has(Condition::files_damaged)) found.clear(Condition::joining);
 }
 
-void find_phase(Modules& node, RaisedConditions& found) {
+void find_phase(MonitoringParts& node, RaisedConditions& found) {
   const bool drains =
       node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
   if (drains) found.raise(Condition::stopping);
   if (node.exec.scripts().runs_long()) found.raise(Condition::script_busy);
 }
 
-void find_disk_faults(Modules& node, RaisedConditions& found) {
+void find_disk_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.runtime.cluster() != nullptr && node.runtime.cluster()->is_raft_disk_failing())
     found.raise(Condition::disk_failing, "the node can't write its Raft state");
   if (!node.storage.durability().saving().figures().last_was_good)
@@ -52,7 +52,7 @@ void find_disk_faults(Modules& node, RaisedConditions& found) {
 }
 
 // Says why member::Readiness is not satisfied. REQUIRES: find_disk_faults() has run.
-void find_standing(Modules& node, const member::Member& cluster, RaisedConditions& found) {
+void find_standing(MonitoringParts& node, const member::Member& cluster, RaisedConditions& found) {
   SharedData* const shared = node.shared_data;
   if (shared == nullptr ? cluster.has_lease() : shared->replication().is_ready()) return;
   if (!cluster.has_lease() && !cluster.is_held_back() && !cluster.reaches_majority()) {
@@ -77,7 +77,7 @@ void find_standing(Modules& node, const member::Member& cluster, RaisedCondition
               blames_disk ? "the replicas of this node are behind: its disk takes no writes" : "");
 }
 
-bool lacks_min_replicas(Modules& node) {
+bool lacks_min_replicas(MonitoringParts& node) {
   if (!requires_replicas(node.runtime.values()) || node.storage.is_loading()) return false;
   if (node.shared_data == nullptr) return lacks_good_replicas(node.runtime, DbIndex{0});
   if (!node.shared_data->has_begun()) return false;
@@ -88,13 +88,13 @@ bool lacks_min_replicas(Modules& node) {
   return false;
 }
 
-void find_held_writes(Modules& node, RaisedConditions& found) {
+void find_held_writes(MonitoringParts& node, RaisedConditions& found) {
   if (node.failover->is_waiting() || node.failover->is_handing_over())
     found.raise(Condition::switchover_waiting);
   if (lacks_min_replicas(node)) found.raise(Condition::min_replicas_unmet);
 }
 
-void find_limits(Modules& node, RaisedConditions& found) {
+void find_limits(MonitoringParts& node, RaisedConditions& found) {
   const SettingValues& values = node.runtime.values();
   const MemoryLimit& memory = node.storage.memory_limit();
   if (memory.refuses_writes()) found.raise(memory_full_condition(node));
@@ -137,7 +137,7 @@ void find_index_faults(Indexing& indexing, RaisedConditions& found) {
                           quote_for_display(failed->name.substr(0, kShownNameBytesMax))));
 }
 
-void find_certificates(Modules& node, RaisedConditions& found) {
+void find_certificates(MonitoringParts& node, RaisedConditions& found) {
   for (const CertificateExpiry& expiry : node.runtime.edge().certificate_expiries()) {
     const int64_t left_s = expiry.not_after_s - node.runtime.now_ms() / 1'000;
     if (left_s < 0) {
@@ -151,7 +151,7 @@ void find_certificates(Modules& node, RaisedConditions& found) {
   }
 }
 
-bool is_site_empty(Modules& node) {
+bool is_site_empty(MonitoringParts& node) {
   if (held_keys(node) > 0) return false;
   const member::Member* const cluster = node.runtime.cluster();
   return cluster == nullptr ||
@@ -161,7 +161,7 @@ bool is_site_empty(Modules& node) {
 }
 
 // The stream of Redis carries messages, but that of Quoris does not.
-void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
+void find_deaf_subscribers(MonitoringParts& node, RaisedConditions& found) {
   const std::optional<SourceSetting>& source = node.runtime.upstream().source;
   if (!source || !source->is_guarded) return;
   size_t count = 0;
@@ -174,7 +174,7 @@ void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
                           counted(count, "subscriber")));
 }
 
-void find_follower_faults(Modules& node, RaisedConditions& found) {
+void find_follower_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
   const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
   if (!standby) return;
@@ -182,7 +182,7 @@ void find_follower_faults(Modules& node, RaisedConditions& found) {
               fmt::format("the standby {} runs a release without search", standby->label()));
 }
 
-void find_source_faults(Modules& node, RaisedConditions& found) {
+void find_source_faults(MonitoringParts& node, RaisedConditions& found) {
   if (is_in_full_sync(node)) {
     found.raise(Condition::loading, "a full sync is loading the source's data");
   }
@@ -217,19 +217,19 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
 
 }  // namespace
 
-bool is_in_full_sync(const Modules& node) {
+bool is_in_full_sync(const MonitoringParts& node) {
   const member::Member* const cluster = node.runtime.cluster();
   return node.replicaof.is_active() &&
          (node.runtime.is_copying_source() ||
           (cluster != nullptr && is_loading_from_source(cluster->map())));
 }
 
-Condition memory_full_condition(Modules& node) {
+Condition memory_full_condition(MonitoringParts& node) {
   return node.runtime.gate().has(GateReason::following) ? Condition::standby_memory_full
                                                         : Condition::memory_full;
 }
 
-RaisedConditions node_conditions(Modules& node) {
+RaisedConditions node_conditions(MonitoringParts& node) {
   RaisedConditions found = node.runtime.conditions();
   // The control plane only supplies a likely cause. find_standing() decides.
   found.clear(Condition::no_majority);
@@ -247,6 +247,14 @@ RaisedConditions node_conditions(Modules& node) {
     if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
   });
   return found;
+}
+
+bool has_unavailable_condition(MonitoringParts& node) {
+  const RaisedConditions conditions = node_conditions(node);
+  return std::ranges::any_of(conditions.all(), [](const auto& raised) {
+    const ConditionRow& row = condition_row(raised.first);
+    return row.is_unready && row.is_unavailable;
+  });
 }
 
 }  // namespace quoris::server

@@ -5,11 +5,11 @@
 #include <cmath>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/conditions/table.h"
 #include "cluster/member/member.h"
-#include "config/map_watch.h"
 #include "routing/shared_data.h"
+#include "view/move_watch.h"
+#include "view/node_view.h"
 
 namespace quoris::server {
 namespace {
@@ -28,7 +28,7 @@ constexpr uint64_t kRefillGapMaxMs = 3'000;
 constexpr double kRefillSetbackMax = 0.1;
 
 // Also counts the replicas that rebalancing has yet to assign to this node.
-double refilled_share(Modules& node) {
+double refilled_share(NodeView& node) {
   const member::Replication& replication = node.shared_data->replication();
   const NodeNumber self = node.runtime.cluster()->number();
   const auto is_held = [self](const topology::Partition& entry) {
@@ -43,7 +43,7 @@ double refilled_share(Modules& node) {
     received += replica.received_share;
   }
   const topology::ClusterMap& map = node.runtime.cluster()->map();
-  for (const topology::PlaceStep& move : node.map_watch->moves.plan().moves) {
+  for (const topology::PlaceStep& move : node.moves->plan().moves) {
     if (topology::contains(move.replicas, self) && !is_held(map.partitions[raw(move.partition)]))
       ++wanted;
   }
@@ -70,7 +70,7 @@ std::string RefillEstimate::describe() const {
                       : fmt::format("{}, about {:.0f} min left", copied, left_s / 60);
 }
 
-void RefillWatch::tick(Modules& node, uint64_t now_ms) {
+void RefillWatch::tick(NodeView& node, uint64_t now_ms) {
   if (now_ms < due_ms_ || node.shared_data == nullptr || !node.shared_data->has_begun()) return;
   const member::ReplicationStatus status = node.shared_data->replication().status();
   const uint64_t keys = status.total.resync_keys_received;

@@ -9,7 +9,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct NodeView;
 
 // Estimates the remaining time from the recent rate. Pure.
 class RefillEstimate {
@@ -32,7 +32,7 @@ class RefillEstimate {
 class RefillWatch {
  public:
   // Called `hz` times a second with the monotonic time.
-  void tick(Modules& node, uint64_t now_ms);
+  void tick(NodeView& node, uint64_t now_ms);
 
  private:
   struct Refill {

@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
-#include "admin/cluster/cluster_admin.h"
-#include "admin/modules.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/losses.h"
+#include "monitoring/cluster_reports.h"
+#include "monitoring/parts.h"
 #include "monitoring/verdict/verdict.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/replica_memory.h"
@@ -30,7 +30,7 @@ bool needs_disk_space(Runtime& runtime) {
          closed_for(runtime.cluster()->map(), runtime.cluster()->number()) == topology::kLacksDisk;
 }
 
-bool has_all_data_replicated(Modules& node) {
+bool has_all_data_replicated(MonitoringParts& node) {
   constexpr std::array kDoubts = {Condition::not_settled, Condition::member_down,
                                   Condition::member_silent, Condition::keys_unavailable,
                                   Condition::too_few_replicas};
@@ -41,7 +41,7 @@ bool has_all_data_replicated(Modules& node) {
 
 }  // namespace
 
-void RoomReporter::tick(Modules& node) {
+void RoomReporter::tick(MonitoringParts& node) {
   member::Member* const cluster = node.runtime.cluster();
   const member::NodeLoad load = own_load(node.runtime, node.storage);
   cluster->set_load(load);
@@ -67,7 +67,7 @@ void RoomReporter::tick(Modules& node) {
         now_ns + kRecentJoinNs + healing_delay_us(map, topology::kHealAfterSetting) * kNsPerUs;
   }
   room.has_joined_recently = now_ns < recent_until_ns_;
-  room.largest_group = node.cluster_admin->split_watch().largest_group();
+  room.largest_group = node.reports->split_watch.largest_group();
   cluster->report_room(std::move(room));
 }
 

@@ -8,12 +8,12 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 class RoomReporter {
  public:
   // Called `hz` times a second. REQUIRES: the node is in cluster mode.
-  void tick(Modules& node);
+  void tick(MonitoringParts& node);
 
  private:
   uint64_t due_ns_ = 0;

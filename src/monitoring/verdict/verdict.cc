@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/modules.h"
 #include "base/append_format.h"
 #include "base/log_line.h"
 #include "base/planted.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "monitoring/following_report.h"
+#include "monitoring/parts.h"
 #include "monitoring/verdict/cluster_conditions.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "server/exec/scripts/script_run.h"
@@ -30,7 +30,7 @@ ActiveCondition& insert_condition(std::vector<ActiveCondition>& all, ActiveCondi
   return *all.insert(place, std::move(added));
 }
 
-bool are_keys_blocked_by_script(Modules& node) {
+bool are_keys_blocked_by_script(MonitoringParts& node) {
   const ScriptRun* const script = node.exec.scripts().running();
   if (script != nullptr && script->is_blocking()) return true;
   member::Member* const cluster = node.runtime.cluster();
@@ -80,7 +80,7 @@ std::string Verdict::describe() const {
   return line;
 }
 
-Verdict verdict_of(Modules& node) {
+Verdict verdict_of(MonitoringParts& node) {
   Verdict verdict;
   if (QUORIS_PLANTED("verdict: it is always green")) return verdict;
   RaisedConditions own = node_conditions(node);

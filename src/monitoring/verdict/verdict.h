@@ -12,7 +12,7 @@
 
 namespace quoris::server {
 
-struct Modules;
+struct MonitoringParts;
 
 struct ActiveCondition {
   std::string name{};
@@ -52,6 +52,6 @@ struct Verdict {
   [[nodiscard]] std::string describe() const;
 };
 
-[[nodiscard]] Verdict verdict_of(Modules& node);
+[[nodiscard]] Verdict verdict_of(MonitoringParts& node);
 
 }  // namespace quoris::server

@@ -36,7 +36,7 @@ constexpr auto kVerdictMetrics = std::to_array<Metric>({
 
 }  // namespace
 
-void write_conditions_section(Modules& node, InfoWriter& out) {
+void write_conditions_section(MonitoringParts& node, InfoWriter& out) {
   const Verdict verdict = verdict_of(node);
   out.add("health", verdict.health());
   out.add("conditions", verdict.conditions.size());
@@ -51,7 +51,7 @@ void write_conditions_section(Modules& node, InfoWriter& out) {
   }
 }
 
-void write_verdict_status(Modules& node, JsonWriter& out) {
+void write_verdict_status(MonitoringParts& node, JsonWriter& out) {
   const Verdict verdict = verdict_of(node);
   out.text("health", verdict.health());
   out.name("conditions");

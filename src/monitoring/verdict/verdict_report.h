@@ -9,10 +9,10 @@
 namespace quoris::server {
 
 class InfoWriter;
-struct Modules;
+struct MonitoringParts;
 
-void write_conditions_section(Modules& node, InfoWriter& out);
-void write_verdict_status(Modules& node, JsonWriter& out);
+void write_conditions_section(MonitoringParts& node, InfoWriter& out);
+void write_verdict_status(MonitoringParts& node, JsonWriter& out);
 [[nodiscard]] std::span<const Metric> verdict_metrics();
 
 }  // namespace quoris::server

@@ -16,11 +16,13 @@ namespace quoris::server {
 
 struct Modules;  // admin/modules.h; opaque here
 
-class NodeContext {
+// `Parts` is what the handler's module may use of the node: Modules, or one of its bases.
+template <class Parts>
+class ContextOf {
  public:
-  NodeContext(Modules& node, Session& session, const command::Command& command,
-              std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
-              std::vector<size_t>& redacted)
+  ContextOf(Parts& node, Session& session, const command::Command& command,
+            std::span<const std::string_view> arguments, resp::ReplyWriter& reply,
+            std::vector<size_t>& redacted)
       : node_(node),
         session_(session),
         command_(command),
@@ -28,7 +30,13 @@ class NodeContext {
         reply_(reply),
         redacted_(redacted) {}
 
-  [[nodiscard]] Modules& node() { return node_; }
+  template <class Wider>
+  // NOLINTNEXTLINE(google-explicit-constructor): converts as a reference to a derived class does
+  ContextOf(const ContextOf<Wider>& wider)
+      : ContextOf(wider.node_, wider.session_, wider.command_, wider.arguments_, wider.reply_,
+                  wider.redacted_) {}
+
+  [[nodiscard]] Parts& node() { return node_; }
 
   [[nodiscard]] Session& session() { return session_; }
 
@@ -56,12 +64,20 @@ class NodeContext {
   [[nodiscard]] bool may_block() const { return !session_.in_exec(); }
 
  private:
-  Modules& node_;
+  template <class>
+  friend class ContextOf;
+
+  Parts& node_;
   Session& session_;
   const command::Command& command_;
   std::span<const std::string_view> arguments_;
   resp::ReplyWriter& reply_;
   std::vector<size_t>& redacted_;
+};
+
+class NodeContext : public ContextOf<Modules> {
+ public:
+  using ContextOf::ContextOf;
 };
 
 }  // namespace quoris::server
