@@ -7,7 +7,7 @@
 // While a long command blocks the node's loop, Member's loop runs separately in *breaths*, between
 // begin_breath() and end_breath(). A breath serves only the control link and runs no callbacks.
 //
-// Cluster status is returned as plain data (status.h), so that src/server needs no other cluster
+// Cluster status is returned as plain data (status.h), so that the server needs no other cluster
 // module except topology. Start reading at Switchboard::run_turn().
 #pragma once
 

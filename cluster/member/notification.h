@@ -23,7 +23,7 @@ struct Notification {
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
     // Like `question`, but `subject` begins with a database byte.
     question_in_database = 9,
-    // src/admin/cluster_wide defines the contents of these.
+    // The server defines the contents of these; see ClusterAdmin::on_cluster_wide().
     barrier = 10,       // asks whether a pause or a setting is in force
     slowlog = 11,       // reads or resets the slow log
     monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER

@@ -53,7 +53,7 @@ inline constexpr std::string_view kSourceLoadingSetting = "replicaof-loading";
 
 // --- users --------------------------------------------------------------------------------------
 
-// It is there if the map has the cluster's users (server/admin/map/map_users.h).
+// It is there if the map has the cluster's users (config/map_users.h).
 inline constexpr std::string_view kUsersSetting = "acl-users";
 
 // It is there since a user of the map has had a rate or consistency levels.

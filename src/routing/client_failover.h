@@ -5,7 +5,7 @@
 // look for another node when a connection is lost under a command. So this node closes the
 // connection at its next data command, without running that command: a retry is safe.
 //
-// After a handover (admin/sentinel/master_handover.h), the former master closes in the same way the
+// After a handover (sentinel/master_handover.h), the former master closes in the same way the
 // connections that it has not dismissed at once.
 //
 // Only older connections are closed. A client that has no other address therefore reconnects, and

@@ -1,6 +1,7 @@
 """Each rule finds a planted violation and leaves decent text alone."""
 
 import json
+import graphlib
 import os
 import tempfile
 import unittest
@@ -20,7 +21,7 @@ class Modules(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()
         self.addCleanup(self.folder.cleanup)
-        for path in ("src/base/ids.h", "src/server/node/node.h", "resp/reply_writer.h",
+        for path in ("src/base/ids.h", "src/node/node.h", "resp/reply_writer.h",
                      "src/store/keyspace.h", "src/sim/env/clock.h",
                      "cluster/topology/slot.h", "cluster/data/context.h", "cluster/bus/bus.h",
                      "cluster/member/contract/request.h", "cluster/member/member.h"):
@@ -47,7 +48,7 @@ class Modules(unittest.TestCase):
         self.assertEqual(self.includes("src/store/keyspace.cc", text), [])
 
     def test_upward_include_is_found(self):
-        text = '#include "base/ids.h"\n#include "server/node/node.h"'
+        text = '#include "base/ids.h"\n#include "node/node.h"'
         self.assertEqual(self.includes("src/store/keyspace.cc", text), [2])
 
     def test_sideways_include_is_found(self):
@@ -56,9 +57,9 @@ class Modules(unittest.TestCase):
     def test_the_server_sees_member_and_topology_of_the_cluster(self):
         text = ('#include "cluster/member/contract/request.h"\n#include "cluster/member/member.h"\n'
                 '#include "cluster/topology/slot.h"')
-        self.assertEqual(self.includes("src/server/routing/router.cc", text), [])
+        self.assertEqual(self.includes("src/routing/router.cc", text), [])
         text = '#include "cluster/data/context.h"\n#include "cluster/bus/bus.h"'
-        self.assertEqual(self.includes("src/server/routing/router.cc", text), [1, 2])
+        self.assertEqual(self.includes("src/routing/router.cc", text), [1, 2])
         seen = [modules.MODULES[module][0] for module in modules.MODULES["routing"][1]]
         self.assertEqual([folder for folder in seen if folder.startswith("cluster/")],
                          ["cluster/topology", "cluster/member/contract", "cluster/member"])
@@ -66,20 +67,32 @@ class Modules(unittest.TestCase):
     def test_a_hidden_module_that_comes_with_a_header_is_found(self):
         text = '#include "cluster/member/member.h"\n#include "cluster/member/leak.h"'
         for module in modules.SERVER:
-            self.assertIn(2, self.includes(f"src/server/{module}/any.cc", text), module)
+            self.assertIn(2, self.includes(f"{modules.MODULES[module][0]}/any.cc", text), module)
         self.assertEqual(self.includes("src/sim/world.cc", text), [])
 
     def test_only_the_assembly_of_the_server_includes_the_node(self):
-        text = '#include "server/node/node.h"'
+        text = '#include "node/node.h"'
         for module in modules.SERVER:
             expected = [] if module == "node" else [1]
-            self.assertEqual(self.includes(f"src/server/{module}/any.cc", text), expected, module)
+            path = f"{modules.MODULES[module][0]}/any.cc"
+            self.assertEqual(self.includes(path, text), expected, module)
+
+    def test_no_module_may_use_one_that_may_use_it(self):
+        graph = {module: used for module, (_, used) in modules.MODULES.items()}
+        self.assertEqual(set(graphlib.TopologicalSorter(graph).static_order()), set(graph))
+
+    def test_only_admin_and_the_assembly_see_the_whole_node(self):
+        self.write("src/admin/modules.h", "")
+        for module in modules.SERVER:
+            expected = [] if module in ("admin", "node") else [1]
+            path = f"{modules.MODULES[module][0]}/any.cc"
+            self.assertEqual(self.includes(path, '#include "admin/modules.h"'), expected, module)
 
     def test_a_server_file_outside_the_modules_is_found(self):
         self.assertEqual(self.includes("src/server/stray.cc", '#include "base/ids.h"'), [1])
 
     def test_main_and_tests_may_include_every_module(self):
-        text = '#include "server/node/node.h"\n#include "resp/reply_writer.h"'
+        text = '#include "node/node.h"\n#include "resp/reply_writer.h"'
         self.assertEqual(self.includes("src/main.cc", text), [])
         self.assertEqual(self.includes("tests/store/keyspace_test.cc", text), [])
 

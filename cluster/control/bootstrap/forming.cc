@@ -45,7 +45,7 @@ void Forming::add_merge(std::vector<topology::MapChange>& changes) {
   };
   topology::MergeStep step = topology::next_merge_step(context_.map, can_merge);
   std::ranges::move(step.changes, std::back_inserter(changes));
-  // While the keys are being merged, each node logs whom it waits for (src/server).
+  // While the keys are being merged, each node logs whom it waits for (src/routing).
   if (step.awaited.empty() || context_.map.shares_data()) return;
   std::vector<std::string_view> names;
   for (const NodeNumber node : step.awaited) names.push_back(context_.map.find(node)->name);

@@ -101,13 +101,13 @@ void ClusterPause::propose_next() {
 }
 
 void ClusterPause::on_result(const member::ProposalResult& result) {
-  using Verdict = member::ProposalResult::Kind;
+  using Kind = member::ProposalResult::Kind;
   node_.runtime.refresh_time();
   const Order order = orders_.front();
-  const bool is_stale = result.kind == Verdict::refused && result.why == topology::Refusal::late;
+  const bool is_stale = result.kind == Kind::refused && result.why == topology::Refusal::late;
   if (is_stale && order.tries < kPauseTriesMax) return propose_next();
   orders_.pop_front();
-  if (result.kind == Verdict::applied) {
+  if (result.kind == Kind::applied) {
     confirm(order);
   } else {
     reply(order, only_here_error(order.kind, result.message));

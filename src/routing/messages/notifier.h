@@ -23,7 +23,7 @@ class ClusterObserver {
 
   virtual void on_explain(const member::Notification& question) = 0;
   virtual void on_hot_keys(const member::Notification& question) = 0;
-  // Handles the notifications of the commands in admin/cluster_wide.
+  // Handles the notifications of the commands that act on all nodes.
   virtual void on_cluster_wide(const member::Notification& notification) = 0;
 
   // Called in each turn, after the messages from other nodes have been handled.

@@ -1,6 +1,6 @@
 // Upstream: what the request path knows of the server that REPLICAOF follows.
 //
-// Written by Replicaof (interop/replicaof) only.
+// Written by Replicaof (sites/replicaof) only.
 #pragma once
 
 #include <cstdint>

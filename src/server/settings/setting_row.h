@@ -44,7 +44,7 @@ enum SettingFlag : uint32_t {
   protects = 1U << 7,      // data or access depend on it: each CONFIG SET of it is logged
   not_in_redis = 1U << 8,  // and fixed: CONFIG SET takes the value that it has
   only_at_start = 1U << 10,  // CONFIG doesn't know it, as in Redis
-  in_map = 1U << 9,  // a cluster's map has it (admin/map/map_settings.h), also where it is fixed
+  in_map = 1U << 9,  // a cluster's map has it (config/map_settings.h), also where it is fixed
 };
 
 // --- kinds of values -----------------------------------------------------------------------------

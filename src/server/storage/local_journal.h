@@ -1,7 +1,7 @@
 // LocalJournal: this node's replica of the journal, and all that the journal's owner does.
 //
 // The owner is a standalone node, or the primary of partition 0. All calls are synchronous, and
-// show changes that may not be committed yet. JournalClient (interop/journal) reaches the owner
+// show changes that may not be committed yet. JournalClient (sites/journal) reaches the owner
 // from any node. A change joins the outbox's open batch, or is a batch of its own.
 //
 // Invariant: an id and an offset never name two different bytes. docs/internals/journal.md, "Ids".

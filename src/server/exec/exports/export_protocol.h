@@ -1,4 +1,4 @@
-// The requests of an export (server/interop/jobs/snapshot_export.h) to the primary of a partition,
+// The requests of an export (sites/jobs/snapshot_export.h) to the primary of a partition,
 // and their answers. They are sent between nodes. docs/internals/transactions.md, "Exports".
 #pragma once
 

@@ -4,7 +4,7 @@
 // whom there is something to check. So without users a command costs a look at one flag.
 // When a user's rules change his connections follow at once. Those that hold what he may not have
 // any more (subscriptions, MONITOR, CLIENT TRACKING) are closed, as are all of a user who is gone.
-// In a cluster the map has the users (admin/map/map_users.h), and each node takes them over here.
+// In a cluster the map has the users (config/map_users.h), and each node takes them over here.
 // Source: the behaviour of redis-server 7.0.15.
 #pragma once
 

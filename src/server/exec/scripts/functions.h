@@ -2,7 +2,7 @@
 //
 // On a node alone they stand in a file of their own in the data directory, in the format of
 // FUNCTION DUMP, which is written whole and durable before the reply. In a cluster the map has them
-// (admin/map/map_functions.h), so each node has the same.
+// (config/map_functions.h), so each node has the same.
 #pragma once
 
 #include <functional>
