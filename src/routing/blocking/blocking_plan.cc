@@ -85,7 +85,10 @@ Step BlockingPlan::next_unblocked(const PlanContext& context, Responses response
   const State state = first_.state();
   QUORIS_ASSERT(responses.size() == (state == State::attempting ? 1U : 0U));
   // Like a blocked client, one that hangs up before its attempt has run runs nothing more.
-  if (session_.is_leaving() && (responses.empty() || responses.front().outcome != Outcome::done) &&
+  const bool goes_on = state == State::deferred
+                           ? outlasts_hang_up()
+                           : !responses.empty() && responses.front().outcome == Outcome::done;
+  if (session_.is_leaving() && !goes_on &&
       !QUORIS_PLANTED("server: a worker that has hung up pops")) {
     return leave(responses.empty() ? "" : responses.front().reply);
   }
@@ -98,6 +101,11 @@ Step BlockingPlan::next_unblocked(const PlanContext& context, Responses response
   waits_.arbiter().observe(first_.arrival);
   return block(*shared);
 }
+
+// The permit may be held by clients that have gone. So a deferral doesn't show that the command
+// would have blocked, and must not end the pipeline of a client that had hung up before it. The
+// deadline keeps the pop from elements that were pushed after the hang-up.
+bool BlockingPlan::outlasts_hang_up() const { return had_left_at_deferral_ && !session_.closing(); }
 
 Step BlockingPlan::leave(std::string reply) {
   cancel();
@@ -168,6 +176,7 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
     first_.arrival = permit.arrival;
     waits_.arbiter().observe(permit.arrival);
     if (permit.deferred_in) {
+      if (!deferred_in_) had_left_at_deferral_ = session_.left_at_ms != 0;
       end_deferral();
       backlog_ = permit.backlog;
       first_.count = PopDemand::of(*first_.request.command, first_.arguments()).count;
@@ -195,7 +204,7 @@ Step BlockingPlan::defer(const PlanContext& context, PermitQueue queue) {
       reporter_.defer(queue, {ticket_, first_.arrival, first_.count}, backlog_);
   if (resume == nullptr) {
     overtakes_ = true;
-    return session_.is_leaving() ? leave({}) : send_again(context);
+    return session_.is_leaving() && !outlasts_hang_up() ? leave({}) : send_again(context);
   }
   first_.enter(State::deferred);
   deferred_in_ = std::move(queue);

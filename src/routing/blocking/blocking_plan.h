@@ -53,6 +53,7 @@ class BlockingPlan final : public Plan {
   [[nodiscard]] Step send_again(const PlanContext& context);
   [[nodiscard]] Step send_deferred(const PlanContext& context, const PermitQueue& queue);
   void end_deferral();
+  [[nodiscard]] bool outlasts_hang_up() const;
   [[nodiscard]] Step leave(std::string reply);
   [[nodiscard]] Step block(BlockingAnswer answer);
 
@@ -80,8 +81,9 @@ class BlockingPlan final : public Plan {
   uint64_t ticket_;
   Waiter first_;  // moves into the wait table when the client blocks, and stays `blocked` here
   bool is_muted_;
-  bool has_met_other_type_ = false;  // in a retry with all keys; further retries name only one
-  bool overtakes_ = false;           // its queue has too many deferred commands
+  bool has_met_other_type_ = false;    // in a retry with all keys; further retries name only one
+  bool overtakes_ = false;             // its queue has too many deferred commands
+  bool had_left_at_deferral_ = false;  // the client had hung up when the command was deferred
   std::optional<PermitQueue> deferred_in_;  // stays set while the command is sent again
   uint64_t backlog_ = 0;
   size_t partitions_;  // when the command was routed
