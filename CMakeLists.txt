@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(quoris VERSION 0.6.0 LANGUAGES CXX)
+project(quoris VERSION 0.7.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -126,7 +126,9 @@ foreach(module data routing connection)
 endforeach()
 quoris_page(http src/http/page)
 target_link_libraries(${settings_library} PUBLIC cxxopts::cxxopts)
-target_compile_definitions(${settings_library} PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
+foreach(library ${settings_library} ${topology_library})
+  target_compile_definitions(${library} PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
+endforeach()
 target_link_libraries(${net_library} PUBLIC PkgConfig::libuv spdlog::spdlog
                                      PRIVATE quoris_allocator quoris_backtrace)
 

@@ -212,7 +212,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.6.0
+          image: quoris:0.7.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -304,7 +304,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quoris:0.6.0
+              image: quoris:0.7.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -33,26 +33,15 @@ struct ProtocolVersions {
   uint16_t max = 1;
 };
 
-// What this build speaks. A new field or message raises max; min rises once nobody needs the old
-// form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 12, .max = 14};
+// What this build speaks. A new field or message raises max; min is the previous release's max.
+inline constexpr ProtocolVersions kProtocolVersions{.min = 14, .max = 14};
 
-// The versions of releases 0.1.0 to 0.3.0, which are refused.
-inline constexpr uint16_t kVersionOfFirstRelease = 9;
-inline constexpr uint16_t kVersionOfSecondRelease = 10;
-inline constexpr uint16_t kVersionOfThirdRelease = 11;
-// The version of release 0.4.0. See also topology/features.h.
-inline constexpr uint16_t kVersionOfFourthRelease = 12;
-// The version of release 0.5.0.
-inline constexpr uint16_t kVersionOfFifthRelease = 13;
-
-// Returns the first release whose newest protocol version this is.
-// REQUIRES: kVersionOfFirstRelease <= version <= kProtocolVersions.max.
+// Returns the first release whose newest protocol version this is. See also topology/features.h.
+// REQUIRES: kProtocolVersions.min <= version <= kProtocolVersions.max.
 [[nodiscard]] constexpr std::string_view release_of_version(uint16_t version) {
-  constexpr auto kReleases =
-      std::to_array<std::string_view>({"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"});
-  static_assert(kVersionOfFirstRelease + kReleases.size() - 1 == kProtocolVersions.max);
-  return kReleases.at(size_t{version} - kVersionOfFirstRelease);
+  constexpr auto kReleases = std::to_array<std::string_view>({"0.6.0"});
+  static_assert(kProtocolVersions.min + kReleases.size() - 1 == kProtocolVersions.max);
+  return kReleases.at(size_t{version} - kProtocolVersions.min);
 }
 
 inline constexpr size_t kIdentityDigits = 40;
@@ -81,10 +70,10 @@ struct NodeFacts {
   int64_t wall_us = 0;      // its wall clock when it said so
   Address client_address;   // where it serves clients
   Address cluster_address;  // where it can be called
-  // See topology/starts.h. Sent at the end of HELLO and CHALLENGE, since version 13.
+  // See topology/starts.h. Sent at the end of HELLO and CHALLENGE.
   std::vector<uint64_t> tokens{};
 
-  // Identifies the process; 0 for an older release.
+  // Identifies the process; 0 if its directory has recorded no start.
   [[nodiscard]] uint64_t token() const { return tokens.empty() ? 0 : tokens.back(); }
 
   bool operator==(const NodeFacts&) const = default;
@@ -106,7 +95,6 @@ struct Hello {
   NodeFacts node;
   std::vector<uint64_t> tokens{};
 
-  static constexpr size_t kFieldsAtFirst = 9;
   static constexpr FieldList<&Hello::mark, &Hello::version_min, &Hello::version_max,
                              &Hello::cluster, &Hello::cluster_id, &Hello::link, &Hello::has_secret,
                              &Hello::nonce, &Hello::node, &Hello::tokens>
@@ -123,7 +111,6 @@ struct Challenge {
   NodeFacts node;
   std::vector<uint64_t> tokens{};
 
-  static constexpr size_t kFieldsAtFirst = 7;
   static constexpr FieldList<&Challenge::mark, &Challenge::version_min, &Challenge::version_max,
                              &Challenge::cluster, &Challenge::cluster_id, &Challenge::nonce,
                              &Challenge::node, &Challenge::tokens>

@@ -161,13 +161,10 @@ bool Handshake::agree_on_version(Words words) {
                fmt::format("{} speaks versions {} to {} of the cluster protocol, not {} to {}",
                            local_.facts.name, local_.versions.min, local_.versions.max, theirs.min,
                            theirs.max)};
-    if (theirs.max >= kVersionOfFirstRelease && theirs.max < kProtocolVersions.min) {
-      // Each release runs beside the two before it.
-      const auto next = static_cast<uint16_t>(theirs.max + 2);
+    if (theirs.max < local_.versions.min) {
       notice_.text += fmt::format(
-          "; upgrade all nodes from release {} to {} first, or stop all nodes and upgrade them "
-          "together",
-          release_of_version(theirs.max), release_of_version(next));
+          "; a release before {} needs a full stop: stop all nodes, upgrade all, then start them",
+          release_of_version(kProtocolVersions.min));
     }
     return false;
   }

@@ -1,7 +1,5 @@
 #include "cluster/control/local_status.h"
 
-#include "cluster/topology/features.h"
-
 namespace quoris::control {
 
 using membership::Notes;
@@ -18,11 +16,6 @@ void LocalStatus::publish(membership::Gossip& gossip, bool is_disk_failing) {
   notes.map_version = raw(map.version);
   notes.keys = published_.keys;
   notes.flags |= flags_;
-  // Older releases transfer leadership to no member with a flag that they don't know.
-  if (!supports(map, topology::Feature::healing))
-    notes.flags &= ~(Notes::kEvicts | Notes::kDraining);
-  if ((flags_ & Notes::kIndexState) != 0 && !supports(map, topology::Feature::index_states))
-    notes.flags &= ~Notes::kIndexState;
   // The offset is rounded, so that small changes cause no gossip.
   constexpr int64_t kStepUs = 20'000;
   if (time_.is_known()) {

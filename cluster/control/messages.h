@@ -20,7 +20,7 @@ namespace quoris::control {
 struct JoinRequest {
   topology::Newcomer newcomer;     // the receiver fills in an empty host
   std::string reached_host;        // the address at which the sender reached the receiver
-  uint8_t replication_factor = 0;  // sent by older releases; 0 or the cluster's value
+  uint8_t replication_factor = 0;  // 0 or the cluster's value
   uint16_t partitions = 0;         // 0 or the cluster's value
 
   static constexpr FieldList<&JoinRequest::newcomer, &JoinRequest::reached_host,
@@ -30,8 +30,7 @@ struct JoinRequest {
 
 // Number 0 is a refusal. `is_final` means that a retry will fail until an operator acts.
 //
-// A map that exceeds a frame is sent in consecutive pieces with number 0, and the last is final. An
-// older release that cannot join the pieces reports their `error`.
+// A map that exceeds a frame is sent in consecutive pieces with number 0, and the last is final.
 struct JoinAnswer {
   NodeNumber number{0};
   std::string error{};  // for the log
@@ -87,7 +86,7 @@ struct LeaseGrant {
       kFields{};
 };
 
-// A node without a cluster asks a seed whether it has one (seed_bootstrap.h). Since version 11.
+// A node without a cluster asks a seed whether it has one (seed_bootstrap.h).
 struct SeedQuery {
   bool wants_promise = false;  // the sender is about to bootstrap
 
@@ -106,7 +105,7 @@ struct SeedAnswer {
       kFields{};
 };
 
-// A node in quarantine asks whether it may give up its files. Since version 13.
+// A node in quarantine asks whether it may give up its files.
 struct RejoinQuery {
   uint64_t round = 0;
   NodeNumber number{0};
@@ -138,7 +137,7 @@ struct RejoinAnswer {
       kFields{};
 };
 
-// The sender's last committed Raft entry (identity/roll_call.h). Needs Feature::safe_healing.
+// The sender's last committed Raft entry (identity/roll_call.h).
 struct RollCallMessage {
   LogIndex index{0};
   Term term{0};

@@ -87,7 +87,7 @@ struct Options {
   uint64_t bootstrap_wait_us = 2'500'000;
 
   // The numbers of former members are retired when fewer than this are free. Lower: a member that
-  // is down can block joins sooner. Higher: a cluster loses the option of a downgrade sooner.
+  // is down can block joins sooner. Higher: numbers are retired more often.
   size_t free_numbers_min = 256;
 
   // The retry intervals of JOIN: normally, and after a refusal that needs an operator.

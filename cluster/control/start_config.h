@@ -54,7 +54,7 @@ struct StartConfig {
   // Without `partitions`, a new cluster can split into this many. With 0 it is not growable.
   uint16_t capacity = 0;
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
-  uint64_t token = 0;  // unique to this start (topology/starts.h); 0 acts like an older release
+  uint64_t token = 0;         // unique to this start (topology/starts.h)
   StartMode mode{};
   bool is_doubtful = false;  // see is_doubtful_directory()
 };

@@ -10,7 +10,6 @@
 #include "cluster/bus/channel.h"
 #include "cluster/control/control.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::member {
 
@@ -30,8 +29,7 @@ void BlockingScripts::announce(std::string description, std::string_view sought_
                             .description = std::move(description),
                             .sought_caller = std::string(sought_caller)};
   for (const topology::Member& member : control_.map().members) {
-    if (control_.peers().speaks(member.number, bus::kProtocolVersions.min) &&
-        topology::supports(member, topology::Feature::client_limits)) {
+    if (control_.peers().speaks(member.number, bus::kProtocolVersions.min)) {
       static_cast<void>(bus::Channel<BusyMessages>(links_).send(member.number, notice));
     }
   }

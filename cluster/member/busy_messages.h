@@ -47,7 +47,7 @@ struct KillScript {
       kFields{};
 };
 
-// Describes the script that blocks the sender (blocking_scripts.h). Needs Feature::client_limits.
+// Describes the script that blocks the sender (blocking_scripts.h).
 struct ScriptNotice {
   BootNumber boot{0};
   uint64_t script = 0;

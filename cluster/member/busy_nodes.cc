@@ -10,7 +10,6 @@
 #include "cluster/control/control.h"
 #include "cluster/member/busy_messages.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
@@ -141,8 +140,7 @@ void BusyNodes::accuse(Harm harm) {
                               .command = running_request.command,
                               .harm = harm};
   if (to == control_.number()) return on_accusation(to, accusation);
-  const topology::Member* const member = control_.map().find(to);
-  if (member == nullptr || !topology::supports(*member, topology::Feature::client_limits)) return;
+  if (control_.map().find(to) == nullptr) return;
   send_busy_message(links_, to, accusation);
   links_.flush();
 }

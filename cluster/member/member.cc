@@ -133,32 +133,12 @@ bool Member::supports(topology::Feature feature) const {
   });
 }
 
-void Member::note_databases() {
-  note_new_data(databases_, topology::kDatabasesSetting, "numbered databases",
-                bus::kProtocolVersions.min);
-}
+void Member::note_databases() { note_new_data(databases_, topology::kDatabasesSetting); }
 
-void Member::note_renames() {
-  note_new_data(renames_, topology::kRenamesSetting, "data format 6", bus::kVersionOfThirdRelease);
-}
+void Member::note_indexes() { note_new_data(indexes_, topology::kIndexesSetting); }
 
-void Member::note_module_types() {
-  note_new_data(module_types_, topology::kModuleTypesSetting, "data format 7",
-                bus::kVersionOfThirdRelease);
-}
-
-void Member::note_key_moves() {
-  note_new_data(key_moves_, topology::kKeyMovesSetting, "data format 11",
-                bus::kVersionOfFifthRelease);
-}
-
-void Member::note_indexes() {
-  note_new_data(indexes_, topology::kIndexesSetting, "data format 12", bus::kVersionOfFifthRelease);
-}
-
-void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what,
-                           uint16_t bus_version) {
-  if (!std::exchange(data.is_held, true)) control_->admission().need_version(bus_version, what);
+void Member::note_new_data(NewData& data, std::string_view setting) {
+  data.is_held = true;
   if (data.is_proposing || map().find_setting(setting) != nullptr || !has_lease()) return;
   data.is_proposing = true;
   propose(topology::SetSetting{.name = std::string(setting), .value = "yes"},

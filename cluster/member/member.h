@@ -142,18 +142,13 @@ class Member final : public TurnHandler {
 
   // Records in the map that databases other than 0 are in use. Call it in every turn once they are.
   void note_databases();
-  // The same for rename mutations.
-  void note_renames();
-  // The same for JSON documents and Bloom filters.
-  void note_module_types();
-  // The same for move_key mutations.
-  void note_key_moves();
+  // The same for indexes.
   void note_indexes();
   // Returns true until this process's first lease, and then if `version` predates that lease's map.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Returns true if gossip shows that another member is alive and fit to be a primary.
   [[nodiscard]] bool is_well(NodeNumber member) const;
-  // Returns what gossip shows, also for this node. All are `current` while an older release runs.
+  // Returns what gossip shows, also for this node.
   [[nodiscard]] topology::IndexState index_state(NodeNumber member) const;
 
   // --- status ------------------------------------------------------------------------------------
@@ -265,14 +260,13 @@ class Member final : public TurnHandler {
   [[nodiscard]] control::Control& control() { return *control_; }
 
  private:
-  // A kind of data that older releases can't read.
+  // A kind of data whose use the map records.
   struct NewData {
     bool is_held = false;       // by this node
     bool is_proposing = false;  // its setting, to the map
   };
 
-  void note_new_data(NewData& data, std::string_view setting, std::string_view what,
-                     uint16_t bus_version);
+  void note_new_data(NewData& data, std::string_view setting);
   explicit Member(const Parts& parts, const control::Options& options);
 
   void propose_switches();
@@ -282,9 +276,6 @@ class Member final : public TurnHandler {
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;
   NewData databases_;
-  NewData renames_;
-  NewData module_types_;
-  NewData key_moves_;
   NewData indexes_;
   topology::SlotsPorts slots_ports_;
   LogIndex confirmed_split_phase_{0};

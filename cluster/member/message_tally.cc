@@ -90,11 +90,6 @@ void MessageTally::on_map(const topology::ClusterMap& map, NodeNumber self) {
   }
 }
 
-void MessageTally::unwatch() {
-  has_just_joined_ = false;
-  for (auto& [process, incoming] : incoming_) incoming.is_watched = false;
-}
-
 void MessageTally::tick(const topology::ClusterMap& map, uint64_t now_us) {
   topology::keep_members(outgoing_, map);
   for (auto next = incoming_.begin(); next != incoming_.end();) {

@@ -59,10 +59,8 @@ class MessageTally {
   // Makes the next on_map() report a loss: nobody has addressed this node before it joined.
   void note_joining() { has_just_joined_ = true; }
 
-  // Watches the members' processes. REQUIRES: the map is current, and all members send tallies.
+  // Watches the members' processes. REQUIRES: the map is current.
   void on_map(const topology::ClusterMap& map, NodeNumber self);
-  // Watches no process any more, because a member of an older release sends no final tally.
-  void unwatch();
 
   void tick(const topology::ClusterMap& map, uint64_t now_us);
 

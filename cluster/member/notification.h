@@ -47,28 +47,27 @@ struct Notification {
     link_hold = 48,
     messages_skipped = 40,  // see message_order.h
     // Messages of the channel `subject` were dropped, or of any channel if `text` is not empty.
-    // Needs Feature::client_limits.
     messages_lost = 42,
-    message_tally = 43,  // see message_tally.h; needs Feature::client_limits
+    message_tally = 43,  // see message_tally.h
     filter_lease = 41,   // see src/routing/messages/message_filter.h
     // `text` lists the followers that the sender serves.
     followers = 46,
-    // Permits to pop (src/routing/blocking/protocol.h). These need Feature::wait_turns.
+    // Permits to pop (src/routing/blocking/protocol.h).
     turn_report = 64,
     turn_offer = 65,
-    // See src/routing/search/protocol.h. Needs Feature::query_jobs.
+    // See src/routing/search/protocol.h.
     search_job = 80,
     // Asks for bytes of the node's disk backlog.
     backlog_read = 51,
-    // `text` is the DiskLevel of `subject`. Needs Feature::disk_levels.
+    // `text` is the DiskLevel of `subject`.
     disk_level = 55,
-    // The query of STATUS DISKS. Without Feature::disk_queries, `disk_level` stands in for it.
+    // The query of STATUS DISKS.
     disk_query = 56,
-    // Asks a former client master how far it has dismissed its clients. Needs Feature::dismissals.
+    // Asks a former client master how far it has dismissed its clients.
     dismissal = 90,
-    // Asks the client master for the members' offsets. Needs Feature::offset_queries.
+    // Asks the client master for the members' offsets.
     offsets = 95,
-    // A query of CLUSTER PLAN SPLIT, which is in `subject`. Needs Feature::key_groups.
+    // A query of CLUSTER PLAN SPLIT, which is in `subject`.
     split_preview = 96,
   };
 

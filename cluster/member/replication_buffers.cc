@@ -117,16 +117,12 @@ bool Replication::is_reachable(NodeNumber node) const {
 
 void Replication::drain_message_backlogs() {
   topology::keep_members(message_backlogs_, parts_.member.map());
-  const bool knows_notices = supports(topology::Feature::client_limits);
   for (auto& [node, backlog] : message_backlogs_) {
     if (!is_reachable(node)) {
       backlog.drop();
       continue;
     }
-    backlog.drain([&, to = node](const Notification& part) {
-      return (part.kind == Notification::Kind::messages_lost && !knows_notices) ||
-             send_message_part(to, part);
-    });
+    backlog.drain([&, to = node](const Notification& part) { return send_message_part(to, part); });
   }
   std::erase_if(message_backlogs_, [](const auto& each) { return each.second.empty(); });
 }
@@ -165,7 +161,7 @@ bool Replication::has_published_all() const {
 }
 
 void Replication::send_tally(NodeNumber to) {
-  if (!is_reachable(to) || !supports(topology::Feature::client_limits)) return;
+  if (!is_reachable(to)) return;
   const MessageTally::Sender self{.node = parts_.member.number(),
                                   .boot = parts_.member.boot(),
                                   .is_final = is_tally_final_ && !message_backlogs_.contains(to)};
@@ -192,7 +188,6 @@ void Replication::watch_publishers() {
     message_tally_->note_joining();
   }
   if (!is_leased_ || std::exchange(watched_map_, map.version) == map.version) return;
-  if (!supports(topology::Feature::client_limits)) return message_tally_->unwatch();
   message_tally_->on_map(map, parts_.member.number());
 }
 

@@ -14,7 +14,7 @@ namespace quoris::member {
 namespace {
 
 // The prefix that marks a `report` notification as a relayed message. A real report begins with a
-// number, and these bytes encode none (base/field_codec.h), so older builds ignore the message.
+// number, and these bytes encode none (base/field_codec.h).
 constexpr std::string_view kMark{"\x80\x00", 2};
 
 // How many candidate relays are probed at a time. Probing more finds a route sooner when few

@@ -55,10 +55,9 @@ struct ClusterView {
 
 // A node's load. It spreads with gossip probes, so other nodes see values a few seconds old.
 struct NodeLoad {
-  uint64_t memory = 0;     // bytes that count against `maxmemory`
-  uint64_t maxmemory = 0;  // 0: no limit
-  uint64_t ops_per_s = 0;  // commands per second
-  // The next three are reported once all members support Feature::client_limits.
+  uint64_t memory = 0;         // bytes that count against `maxmemory`
+  uint64_t maxmemory = 0;      // 0: no limit
+  uint64_t ops_per_s = 0;      // commands per second
   uint64_t default_limit = 0;  // the limit of the data if `maxmemory` is 0
   uint64_t ceiling = 0;        // the limit of the heap; 0: none, or unknown
   bool is_oversized = false;   // its data or its `maxmemory` has raised the ceiling

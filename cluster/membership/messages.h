@@ -180,7 +180,6 @@ struct Ping {
   std::optional<Load> load{};
 
   static constexpr FieldList<&Ping::sequence, &Ping::piggyback, &Ping::load> kFields{};
-  static constexpr size_t kFieldsAtFirst = 2;
 };
 
 struct Ack {
@@ -194,7 +193,6 @@ struct Ack {
   static constexpr FieldList<&Ack::sequence, &Ack::wall_us, &Ack::piggyback, &Ack::load,
                              &Ack::cluster_us>
       kFields{};
-  static constexpr size_t kFieldsAtFirst = 3;
 };
 
 // Asks the receiver to ping `target`; answered by RelayedAck, or Nack when that takes too long.

@@ -7,14 +7,13 @@
 
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/healing.h"
 
 namespace quoris::topology {
 
 namespace {
 
-// Not among kMemberSettingPrefixes, because 0.5.0 must compute the same map.
+// Not among kMemberSettingPrefixes, because a stored Raft log must replay to the same map.
 constexpr std::string_view kClosedPrefix = "closed-node-";
 constexpr std::string_view kUnfitPrefix = "unfit-node-";
 constexpr std::string_view kDeferralName = "balancing-deferred";
@@ -23,10 +22,9 @@ std::string placement_mark_name(std::string_view prefix, NodeNumber node) {
   return std::string(prefix) + std::to_string(raw(node));
 }
 
-// A leader of an older release would never clear a mark.
 std::string_view placement_mark(const ClusterMap& map, std::string_view prefix, NodeNumber node) {
   const std::string* const value = map.find_setting(placement_mark_name(prefix, node));
-  if (value == nullptr || !supports(map, Feature::safe_healing)) return {};
+  if (value == nullptr) return {};
   return *value;
 }
 
@@ -77,9 +75,7 @@ bool is_balancing_deferred(const ClusterMap& map) {
   return has_deferral_mark(map) && has_displaced_replicas(map);
 }
 
-bool has_deferral_mark(const ClusterMap& map) {
-  return map.find_setting(kDeferralName) != nullptr && supports(map, Feature::safe_healing);
-}
+bool has_deferral_mark(const ClusterMap& map) { return map.find_setting(kDeferralName) != nullptr; }
 
 SetSetting mark_deferral(bool defers) {
   SetSetting change{.name = std::string(kDeferralName), .value = std::nullopt};

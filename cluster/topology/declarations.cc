@@ -9,7 +9,6 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split_policy.h"
@@ -22,7 +21,7 @@ constexpr std::string_view kDeclaredBy = "declared-by-";
 constexpr std::string_view kAdoptedFor = "adopted-for-";
 
 // These settings name their owner, because the next holder of a node number may find them: the list
-// in member_settings.h has to stay as 0.4.0 applies it.
+// in member_settings.h is fixed by stored Raft logs.
 struct OwnedDeclaration {
   std::string identity{};
   Declaration values{};
@@ -84,7 +83,6 @@ const std::string* declared_value(const Declaration& declaration, std::string_vi
 }
 
 std::optional<Declaration> declaration_of(const ClusterMap& map, const Member& member) {
-  if (!supports(member, Feature::declarations)) return std::nullopt;
   return read_owned(map, kDeclaredBy, member);
 }
 
@@ -95,8 +93,8 @@ std::optional<SetSetting> announce_declaration(const ClusterMap& map, const Memb
 }
 
 bool awaits_declaration(const ClusterMap& map, const Member& member) {
-  return map.find_setting(kAdoptedSetting) != nullptr && supports(member, Feature::declarations) &&
-         !declaration_of(map, member) && map.settings.size() < kSettingsMax;
+  return map.find_setting(kAdoptedSetting) != nullptr && !declaration_of(map, member) &&
+         map.settings.size() < kSettingsMax;
 }
 
 bool Adopted::has(const Setting& declared) const {

@@ -21,7 +21,7 @@ using Declaration = std::vector<Setting>;
 [[nodiscard]] const std::string* declared_value(const Declaration& declaration,
                                                 std::string_view name);
 
-// Returns nothing if the member has announced none, or has been downgraded since.
+// Returns nothing if the member has announced none.
 [[nodiscard]] std::optional<Declaration> declaration_of(const ClusterMap& map,
                                                         const Member& member);
 
@@ -51,7 +51,7 @@ struct Adopted {
       kFields{};
 };
 
-// Returns nothing for a cluster of an older release, until all its members have been upgraded.
+// Returns nothing for a stored map that predates declarations, until the leader records them.
 [[nodiscard]] std::optional<Adopted> adopted_in(const ClusterMap& map);
 // Returns nothing if the record is too large for the map.
 [[nodiscard]] std::optional<MapChange> record_adopted(const ClusterMap& map, const Adopted& next);
@@ -66,7 +66,8 @@ struct Adopted {
 
 // Describes a pending declaration that would prevent a split, or that the split would make
 // impossible to adopt; empty if there is none.
-// Applying a map change must not depend on it, because an older release may replay that change.
+// Applying a map change must not depend on it, because stored changes must replay with the same
+// result.
 [[nodiscard]] std::string declaration_against_split(const ClusterMap& map,
                                                     bool is_automatic = true);
 

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/rejoin.h"
 
@@ -56,7 +55,6 @@ bool has_lost_its_disk(const ClusterMap& map, const Member& member) {
 bool loss_needs_consent(const ClusterMap& map) {
   const std::string* const policy = map.find_setting(kOnDataLossSetting);
   return policy != nullptr && *policy != kContinueOnDataLoss &&
-         supports(map, Feature::safe_healing) &&
          !QUORIS_PLANTED("loss: an empty namesake acts as FORCE");
 }
 

@@ -11,9 +11,8 @@
 // A takeover decides whether it would lose writes, not the command. So a REMOVE that races with
 // other changes, or was checked against a stale map, can make a partition wait but never lose data.
 //
-// The reason is the setting `departure-of-<number>`, which nodes of 0.1.0 apply and keep. A member
-// that departs without the setting counts as removed; maps of 0.1.0 have only such members.
-// Pure.
+// The reason is the setting `departure-of-<number>`. A member that departs without the setting, as
+// in the oldest stored maps, counts as removed. Pure.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,5 @@
 // Failover drills (SENTINEL FAILOVER): the map names the process that has lost the role of client
-// master in the latest drill, so that this process disconnects its clients. Older releases store
-// the setting and ignore it. Pure.
+// master in the latest drill, so that this process disconnects its clients. Pure.
 #pragma once
 
 #include <string_view>

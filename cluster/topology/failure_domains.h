@@ -46,7 +46,7 @@ struct Location {
   return (a.rack == b.rack ? kSameRack : 0) + (a.host == b.host ? 1 : 0);
 }
 
-// Clusters created before release 0.3.0 lack this setting, so an upgrade moves no data.
+// A stored map may lack this setting, so an upgrade moves no data.
 inline constexpr std::string_view kSpreadReplicasSetting = "spread-replicas";
 
 // True if placement minimizes colocation_cost(). Otherwise it only counts a partition's racks.

@@ -1,73 +1,32 @@
 #include "cluster/topology/features.h"
 
 #include <algorithm>
-#include <charconv>
-#include <compare>
+#include <array>
 
+#include "base/assert.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::topology {
 
 namespace {
 
-// Patch releases add no features.
-struct Release {
-  uint32_t major_number = 0;
-  uint32_t minor_number = 0;
+constexpr auto kGates = std::to_array<FeatureGate>({
+    {.feature = Feature::stored_number_reuse, .since = "0.4.0", .reads_stored_data = true},
+    {.feature = Feature::stored_surplus_marks, .since = "0.5.0", .reads_stored_data = true},
+    {.feature = Feature::stored_key_groups, .since = "0.6.0", .reads_stored_data = true},
+});
 
-  auto operator<=>(const Release&) const = default;
-};
+constexpr bool is_obsolete(const FeatureGate& gate) { return gate.is_obsolete_in(kThisRelease); }
 
-// Text that is not a version counts as the oldest release.
-Release parse_release(std::string_view text) {
-  Release release;
-  const char* const end = text.data() + text.size();
-  const char* const dot = std::from_chars(text.data(), end, release.major_number).ptr;
-  if (dot == text.data() || dot == end || *dot != '.') return {};
-  std::from_chars(dot + 1, end, release.minor_number);
-  return release;
-}
-
-// A feature without a release must not compile, also where warnings are not errors.
-#pragma GCC diagnostic push
-#pragma GCC diagnostic error "-Wswitch"
-
-Release first_release_with(Feature feature) {
-  switch (feature) {
-    case Feature::number_reuse:
-      return {.major_number = 0, .minor_number = 4};
-    case Feature::declarations:
-    case Feature::bundles:
-    case Feature::sentinel_ports:
-    case Feature::healing:
-    case Feature::wait_turns:
-    case Feature::disk_levels:
-    case Feature::key_moves:
-    case Feature::search:
-      return {.major_number = 0, .minor_number = 5};
-    case Feature::disk_queries:
-    case Feature::lasting_locks:
-    case Feature::query_jobs:
-    case Feature::query_settings:
-    case Feature::index_states:
-    case Feature::client_limits:
-    case Feature::safe_healing:
-    case Feature::dismissals:
-    case Feature::script_returns:
-    case Feature::slot_bundles:
-    case Feature::offset_queries:
-    case Feature::key_groups:
-      return {.major_number = 0, .minor_number = 6};
-  }
-  return {};
-}
-
-#pragma GCC diagnostic pop
+static_assert(std::ranges::none_of(kGates, is_obsolete),
+              "the latest release has this feature: delete its gate and its fallback");
 
 }  // namespace
 
 bool release_supports(std::string_view release, Feature feature) {
-  return parse_release(release) >= first_release_with(feature);
+  const auto* const gate = std::ranges::find(kGates, feature, &FeatureGate::feature);
+  QUORIS_ASSERT(gate != kGates.end());
+  return Release::parse(release) >= Release::parse(gate->since);
 }
 
 bool supports(const Member& member, Feature feature) {

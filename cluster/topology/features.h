@@ -2,10 +2,11 @@
 //
 // The answer comes from the release that each member has announced in the map, so all nodes with
 // the same map agree. Members that are down or joining count. A feature goes off again if a member
-// is downgraded, which is possible until data that needs the newer release has been stored
-// (control/bootstrap/admission.h). Pure.
+// is downgraded. Only the previous release runs beside this one, so a gate lasts for one release.
+// Pure.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <string_view>
 
@@ -14,53 +15,52 @@ namespace quoris::topology {
 struct ClusterMap;
 struct Member;
 
-// Each has its release in first_release_with() of features.cc. Not persisted and not sent.
+// Each has its row in kGates of features.cc. Not persisted and not sent.
 enum class Feature : uint8_t {
-  // A new member may get the number of a former one. All supported releases have this, but it
-  // decides whether a map change is refused, and stored changes must replay with the same result.
-  number_reuse,
-  declarations,    // the cluster adopts the settings that its members are started with
-  wait_turns,      // primaries order the blocked clients of all nodes
-  disk_levels,     // members notify each other of full disks
-  disk_queries,    // STATUS DISKS has a notification of its own
-  bundles,         // a forwarded pipeline is one request
-  sentinel_ports,  // members announce their `sentinel-port`
-  healing,         // the leader vacates dead members, and marks newcomers
-  key_moves,       // store::DataFormat::key_moves
-  search,          // store::DataFormat::search, and the requests of queries
-  lasting_locks,   // a primary continues a batch of transactions in its next epoch
-  query_jobs,      // primaries run a query's slices unasked, fold its rows, and serve deep pages
-  index_states,    // gossip carries each member's IndexState
-  query_settings,  // members obey the `search-*` settings, and the COUNT of FT.DROPINDEX
-  client_limits,   // members tell each other of their memory, and of requests that endanger them
-  safe_healing,    // moves are checked by size; losses and outdated directories are detected
-  dismissals,      // a former client master tells when its clients have left
-  script_returns,  // the sequencer tells whether a script has stayed in its partition
-  slot_bundles,    // bundles go on behind a push, and exist in a sharded cluster
-  offset_queries,  // the client master tells other members all replication offsets
-  key_groups,      // store::DataFormat::key_groups, and the map's rules for `key-groups`
+  // Readers of stored data. These decide whether a map change is refused, and the changes in a
+  // stored Raft log must replay with the result that they had, whichever releases ran then.
+  stored_number_reuse,   // a new member may get the number of a former one
+  stored_surplus_marks,  // a member that is marked as surplus causes no automatic split
+  stored_key_groups,     // a cluster with key groups may split
 };
 
-// Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but
-// members of 0.4.0 do, to refuse nodes of 0.2.0.
-inline constexpr std::string_view kRenamesSetting = "rename-mutations";
+// The version of project() in CMakeLists.txt.
+inline constexpr std::string_view kThisRelease = QUORIS_VERSION;
 
-// The same, once a member has stored a JSON document or a Bloom filter.
-inline constexpr std::string_view kModuleTypesSetting = "module-types";
+// Patch releases add no features.
+struct Release {
+  uint32_t major_number = 0;
+  uint32_t minor_number = 0;
 
-// The same, once a user of the map has had the rule strict-order.
-inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
+  // Text that is not a version counts as the oldest release.
+  [[nodiscard]] static constexpr Release parse(std::string_view text) {
+    const auto take_number = [&text] {
+      uint32_t number = 0;
+      for (; !text.empty() && text.front() >= '0' && text.front() <= '9'; text.remove_prefix(1)) {
+        number = number * 10 + static_cast<uint32_t>(text.front() - '0');
+      }
+      return number;
+    };
+    if (text.starts_with('.')) return {};
+    const uint32_t major_number = take_number();
+    if (!text.starts_with('.')) return {};
+    text.remove_prefix(1);
+    return {.major_number = major_number, .minor_number = take_number()};
+  }
 
-// Is set, for good, once a member has stored a move_key mutation. Releases before 0.5.0 cannot
-// connect from then on.
-inline constexpr std::string_view kKeyMovesSetting = "key-moves";
+  auto operator<=>(const Release&) const = default;
+};
 
-// The same, once a member has stored the definition of an index.
-inline constexpr std::string_view kIndexesSetting = "search-indexes";
+struct FeatureGate {
+  Feature feature{};
+  std::string_view since;  // the first release with the feature
+  bool reads_stored_data = false;
 
-// Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
-// again.
-inline constexpr std::string_view kJournalSetting = "journal";
+  // Returns true if every release that can run beside `release` has the feature.
+  [[nodiscard]] constexpr bool is_obsolete_in(std::string_view release) const {
+    return !reads_stored_data && Release::parse(since) < Release::parse(release);
+  }
+};
 
 [[nodiscard]] bool release_supports(std::string_view release, Feature feature);
 
@@ -68,5 +68,12 @@ inline constexpr std::string_view kJournalSetting = "journal";
 
 // False for a map without members. Takes time linear in the number of members.
 [[nodiscard]] bool supports(const ClusterMap& map, Feature feature);
+
+// Is set, for good, once a member has stored the definition of an index.
+inline constexpr std::string_view kIndexesSetting = "search-indexes";
+
+// Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
+// again.
+inline constexpr std::string_view kJournalSetting = "journal";
 
 }  // namespace quoris::topology

@@ -13,7 +13,6 @@
 #include "base/units.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/node_numbers.h"
@@ -98,7 +97,6 @@ bool shares_its_place(const ClusterMap& map, NodeNumber node) {
 bool has_interrupted_split(const ClusterMap& map, const Member& member) {
   const SplitState state = split_state(map);
   return state.is_automatic && state.failures > 0 && state.since == member.changed &&
-         supports(map, Feature::safe_healing) &&
          !QUORIS_PLANTED("split: a death cancels it for good");
 }
 
@@ -131,7 +129,7 @@ bool has_displaced_replicas(const ClusterMap& map) {
 
 std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) {
   std::vector<MapChange> marks;
-  if (!map.shares_data() || is_forming(map) || !supports(map, Feature::healing)) return marks;
+  if (!map.shares_data() || is_forming(map)) return marks;
   NodeNumber predecessor = kNoNode;
   for (const Member& member : map.members) {
     if (successor_of(map, member) == &joiner) predecessor = member.number;
@@ -145,7 +143,7 @@ std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) 
 }
 
 bool is_waiting_newcomer(const ClusterMap& map, NodeNumber node) {
-  return map.find_setting(newcomer_setting(node)) != nullptr && supports(map, Feature::healing);
+  return map.find_setting(newcomer_setting(node)) != nullptr;
 }
 
 bool may_replace_member(const ClusterMap& map, NodeNumber newcomer) {
@@ -164,7 +162,7 @@ MapChange end_waiting(NodeNumber newcomer) {
 }
 
 bool is_surplus(const ClusterMap& map, NodeNumber node) {
-  return map.find_setting(surplus_setting(node)) != nullptr && supports(map, Feature::healing) &&
+  return map.find_setting(surplus_setting(node)) != nullptr &&
          !QUORIS_PLANTED("healing: a returned member counts as growth");
 }
 

@@ -14,7 +14,7 @@
 
 namespace quoris::topology {
 
-// Both are in seconds. Clusters created before release 0.5.0 lack them, which means 0: never.
+// Both are in seconds. A stored map may lack them, which means 0: never.
 inline constexpr std::string_view kHealAfterSetting = "heal-after";
 inline constexpr std::string_view kForgetAfterSetting = "forget-after";
 inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;

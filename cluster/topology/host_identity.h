@@ -19,7 +19,7 @@ struct HostIdentity {
   static constexpr FieldList<&HostIdentity::name, &HostIdentity::kernel> kFields{};
 };
 
-// Returns nothing if the member has announced none, or has been downgraded since.
+// Returns nothing if the member has announced none.
 [[nodiscard]] std::optional<HostIdentity> host_identity_of(const ClusterMap& map,
                                                            const Member& member);
 

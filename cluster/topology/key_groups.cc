@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "cluster/topology/features.h"
 #include "cluster/topology/slots_ports.h"
 
 namespace quoris::topology {
@@ -30,9 +29,6 @@ bool is_key_groups_text(std::string_view text) {
 std::string_view key_groups_obstacle(const ClusterMap& map, std::string_view wanted) {
   if (wanted == key_groups_of(map)) return {};
   if (map.partitions.size() > 1) return kKeyGroupsAreFixed;
-  if (!supports(map, Feature::key_groups)) {
-    return "key groups need release 0.6.0 or later on every node of the cluster";
-  }
   const auto has_slots = [&map](const Member& member) { return serves_slots(map, member); };
   if (!wanted.empty() && std::ranges::any_of(map.members, has_slots)) {
     return "a member has a slots port or the client mode slots, whose clients ignore key groups";

@@ -1,9 +1,8 @@
 // The cluster's key groups (base/key_layout.h), as the map stores them.
 //
 // While the cluster has one partition, the setting only says how it will split, and may change.
-// From the split on, or in a cluster that was created sharded, it never changes. Once the map has
-// the setting, even if it is empty again, releases before 0.6.0 cannot connect: they would apply
-// its changes differently. Pure. docs/internals/rebalancing.md, "Key groups".
+// From the split on, or in a cluster that was created sharded, it never changes.
+// Pure. docs/internals/rebalancing.md, "Key groups".
 #pragma once
 
 #include <string_view>

@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/field_codec.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::topology {
 
@@ -43,9 +42,7 @@ bool is_unacknowledged(const PartitionLoss& loss) { return loss.kind != LossKind
 
 }  // namespace
 
-bool can_record_losses(const ClusterMap& map) {
-  return supports(map, Feature::safe_healing) && map.settings.size() < kSettingsMax;
-}
+bool can_record_losses(const ClusterMap& map) { return map.settings.size() < kSettingsMax; }
 
 Epoch last_loss_epoch(const ClusterMap& map, PartitionIndex partition) {
   const size_t index = raw(partition) / kLossesPerPage;

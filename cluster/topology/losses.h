@@ -39,7 +39,7 @@ struct UnacknowledgedLosses {
   uint64_t epoch_sum = 0;  // grows with each loss, and ignores acknowledgements
 };
 
-// False while a member runs an older release, or if the map has no room for the record.
+// False if the map has no room for the record.
 [[nodiscard]] bool can_record_losses(const ClusterMap& map);
 
 // The newest epoch whose takeover may have lost writes, or 0.

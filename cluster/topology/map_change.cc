@@ -60,9 +60,8 @@ bool is_transition(MemberState from, MemberState to) {
 std::optional<Refused> refuse_without_number(const ClusterMap& map, const Newcomer& newcomer) {
   Member candidate;
   candidate.program = newcomer.program;
-  if (reuses_numbers(map) && !supports(candidate, Feature::number_reuse)) {
-    return refuse(Refusal::no_number,
-                  "this cluster reuses node numbers: upgrade the new node to 0.4.0 or later");
+  if (reuses_numbers(map) && !supports(candidate, Feature::stored_number_reuse)) {
+    return refuse(Refusal::no_number, "this cluster reuses node numbers: upgrade the new node");
   }
   const NumberPool pool = number_pool(map);
   if (!pool.free.empty()) return std::nullopt;
@@ -74,7 +73,7 @@ std::optional<Refused> refuse_without_number(const ClusterMap& map, const Newcom
   }
   return refuse(Refusal::no_number,
                 "all node numbers have been used; those of former members are reused once all "
-                "members run 0.4.0 or later");
+                "members are upgraded");
 }
 
 // One change on its way. Each apply() first looks whether all is well, and only then changes.

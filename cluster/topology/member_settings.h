@@ -18,8 +18,8 @@ inline constexpr std::string_view kSurplusPrefix = "surplus-node-";
 inline constexpr std::string_view kTlsPortOf = "tls-port-of-";
 inline constexpr std::string_view kWeightOf = "weight-of-";
 
-// Not among the prefixes below, because 0.4.0 must compute the same map. The number's next holder
-// replaces the setting itself.
+// Not among the prefixes below, because a stored Raft log must replay to the same map. The number's
+// next holder replaces the setting itself.
 inline constexpr std::string_view kSentinelPortOf = "sentinel-port-of-";
 
 // Precedes the name of a setting whose previous value is kept for CLUSTER CANCEL.

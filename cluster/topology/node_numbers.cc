@@ -75,7 +75,7 @@ bool is_retirement_due(const ClusterMap& map, size_t free_min) {
   const NumberPool pool = number_pool(map);
   return pool.retired.empty() && pool.free.size() < free_min &&
          pool.free.size() + map.members.size() < kNodeNumberMax &&
-         supports(map, Feature::number_reuse);
+         supports(map, Feature::stored_number_reuse);
 }
 
 NodeNumber assign_number(ClusterMap& map) {

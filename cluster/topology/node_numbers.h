@@ -29,8 +29,7 @@ inline constexpr unsigned kStartCountBits = 32;
   return BootNumber{uint64_t{generation} << kStartCountBits | start_count(boot)};
 }
 
-// The value of ClusterMap::next_number from the first retirement on. Releases before 0.4.0, which
-// would assign numbers differently, refuse such a map.
+// The value of ClusterMap::next_number from the first retirement on.
 inline constexpr NodeNumber kNumbersArePooled{kNodeNumberMax + 2};
 
 // The three lists are sorted and disjoint, so they fit into one map setting.

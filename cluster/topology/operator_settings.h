@@ -56,9 +56,6 @@ inline constexpr std::string_view kSourceLoadingSetting = "replicaof-loading";
 // It is there if the map has the cluster's users (config/map_users.h).
 inline constexpr std::string_view kUsersSetting = "acl-users";
 
-// It is there since a user of the map has had a rate or consistency levels.
-inline constexpr std::string_view kUserRatesSetting = "acl-rates";
-
 // --- settings that cause rebalancing ------------------------------------------------------------
 
 struct PlacementSetting {

@@ -13,8 +13,7 @@ namespace quoris::topology {
 
 inline constexpr std::string_view kPrimaryRackSetting = "primary-rack";
 
-// Returns the members of that rack in ascending order, whatever their state. Returns none while a
-// member runs an older release, which would transfer the partitions back for balance.
+// Returns the members of that rack in ascending order, whatever their state.
 [[nodiscard]] std::vector<NodeNumber> preferred_primaries(const ClusterMap& map);
 
 }  // namespace quoris::topology

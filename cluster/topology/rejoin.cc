@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "cluster/topology/features.h"
-
 namespace quoris::topology {
 
 namespace {
@@ -34,10 +32,7 @@ bool is_rejoin_blocked(const ClusterMap& map, const Member& member) {
 }
 
 std::optional<SetSetting> mark_rejoin_blocked(const ClusterMap& map, const Member& member) {
-  if (!supports(map, Feature::safe_healing) || is_rejoining(map, member) ||
-      is_rejoin_blocked(map, member)) {
-    return std::nullopt;
-  }
+  if (is_rejoining(map, member) || is_rejoin_blocked(map, member)) return std::nullopt;
   return blocked_rejoin_mark(member);
 }
 

@@ -6,14 +6,13 @@
 #include <string>
 
 #include "base/text.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 uint16_t sentinel_port_of(const ClusterMap& map, const Member& member) {
   const std::string* const value = map.find_setting(announce_sentinel_port(member.number, 0).name);
-  if (value == nullptr || !supports(member, Feature::sentinel_ports)) return 0;
+  if (value == nullptr) return 0;
   const uint64_t port = parse_uint64(*value).value_or(0);
   return static_cast<uint16_t>(port <= UINT16_MAX ? port : 0);
 }

@@ -8,7 +8,7 @@
 
 namespace quoris::topology {
 
-// Returns 0 if the member has none. A downgraded member has none, but can't withdraw its setting.
+// Returns 0 if the member has none.
 [[nodiscard]] uint16_t sentinel_port_of(const ClusterMap& map, const Member& member);
 
 // Returns the change that announces the port, or that withdraws it if it is 0.

@@ -23,7 +23,6 @@ struct SlotsPorts {
   bool operator==(const SlotsPorts&) const = default;
 };
 
-// Returns no ports for a member that has been downgraded, and so can't withdraw its announcement.
 [[nodiscard]] SlotsPorts slots_ports_of(const ClusterMap& map, const Member& member);
 
 // Returns the change that announces the ports, or that withdraws them if all are 0.

@@ -23,7 +23,7 @@ namespace quoris::topology {
 namespace {
 
 bool counts_for_split(const ClusterMap& map, const Member& member) {
-  if (is_surplus(map, member.number)) return false;
+  if (is_surplus(map, member.number) && supports(map, Feature::stored_surplus_marks)) return false;
   return member.state == MemberState::up ||
          (member.departs && QUORIS_PLANTED("split: a departing member counts as growth"));
 }
@@ -52,7 +52,7 @@ std::string member_obstacle(const ClusterMap& map, const Member& member) {
   if (member.departs && !is_vacated(map, member)) return member.name + " is being removed";
   if (member.state == MemberState::joining) return member.name + " is joining";
   if (!key_groups_of(map).empty()) {
-    if (!supports(member, Feature::key_groups))
+    if (!supports(member, Feature::stored_key_groups))
       return member.name + " runs a release without key groups";
     if (serves_slots(map, member))
       return member.name + " has a slots port or the client mode slots, which key-groups excludes";
@@ -81,8 +81,7 @@ std::string why_unsplit(const ClusterMap& map) {
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
-    const bool heals =
-        supports(map, Feature::healing) && healing_delay_us(map, kHealAfterSetting) > 0;
+    const bool heals = healing_delay_us(map, kHealAfterSetting) > 0;
     if (heals || is_waiting_newcomer(map, pair.newcomer)) {
       return fmt::format("{} replaces {}, which is down", map.find(pair.newcomer)->name,
                          replaced.name);

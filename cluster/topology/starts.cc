@@ -4,7 +4,6 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::topology {
@@ -46,9 +45,7 @@ std::optional<MapChange> announce_start(const ClusterMap& map, const Member& mem
                                         const Starts& starts) {
   if (starts.tokens.empty() || start_count(starts.boot) <= 1) return std::nullopt;
   const CommittedStart start{.boot = starts.boot, .token = starts.tokens.back()};
-  if (committed_start(map, member) == start || !supports(map, Feature::healing)) {
-    return std::nullopt;
-  }
+  if (committed_start(map, member) == start) return std::nullopt;
   return SetSetting{.name = start_setting(member), .value = encode_fields(start)};
 }
 

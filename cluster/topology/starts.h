@@ -12,7 +12,7 @@
 
 namespace quoris::topology {
 
-// Not in kMemberSettingPrefixes, because older releases must apply a retirement of numbers alike.
+// Not in kMemberSettingPrefixes, because a stored Raft log must replay to the same map.
 // The value includes the boot number, which never matches the number's next holder.
 inline constexpr std::string_view kStartOf = "start-of-";
 

@@ -105,20 +105,6 @@ class EachShape:
         self.assertEqual(call(self.target, "FT._LIST", "CATALOG"),
                          call(self.source, "FT._LIST", "CATALOG"))
 
-    def test_a_standby_without_search_raises_a_condition(self):
-        def is_raised():
-            return b"follower-lacks-indexes" in call(self.nodes[0], "INFO", "conditions")
-
-        for handshake in (2, 1):  # of 0.5.0 and of 0.4.0
-            self.assertFalse(is_raised())
-            follower = self.raw_follower(self.source)
-            follower.ask("REPLCONF", "quoris", handshake)
-            follower.ask("REPLCONF", "listening-port", self.target.port)
-            follower.psync()
-        wait_until(is_raised, "the condition", PATIENCE_S)
-        call(self.source, "FLUSHALL")
-        wait_until(lambda: not is_raised(), "its end", PATIENCE_S)
-
     def test_a_continuous_backup_replays_their_changes(self):
         tool = self.start_tool("backup", "--follow", "--from", url(self.source), self.backup)
         changed = self.change()

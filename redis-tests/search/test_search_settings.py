@@ -39,8 +39,7 @@ class OneNode(FollowingTest):
             client.call(*query, 5)
 
         statistics = client.call("INFO", "commandstats", "latencystats")
-        self.assertIn(b"cmdstat_ft.config:", statistics)
-        self.assertNotIn(b"ft.config|", statistics)
+        self.assertIn(b"cmdstat_ft.config|set:", statistics)
 
         client.call("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@search", "+@read")
         client.call("AUTH", "app", "any")

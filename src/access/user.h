@@ -79,9 +79,6 @@ class User {
 
   [[nodiscard]] bool has_order_rule() const { return strict_order_.has_value(); }
 
-  // Releases that know neither can't read the user's line.
-  [[nodiscard]] bool has_rate_or_levels() const { return rate_ > 0 || levels_.names_any(); }
-
   // --- subscriptions that exist when rules change ------------------------------------------------
   // All that the other one's rules say of channels is said here too.
   [[nodiscard]] bool keeps_channels_of(const User& before) const;

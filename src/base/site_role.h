@@ -8,7 +8,7 @@
 
 namespace quoris {
 
-// Redis and releases before 0.5.0 lack `site_role`. Their `role` has the same meaning.
+// Redis lacks `site_role`. Its `role` has the same meaning.
 [[nodiscard]] inline bool is_standby_site(std::string_view info) {
   const auto has = [info](std::string_view text) {
     return info.find(text) != std::string_view::npos;

@@ -42,8 +42,6 @@ struct DataSettings {
   // The caller's keyspace is one database of one partition of a cluster.
   bool is_partition = false;
   std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
-  // Returns false while a member of the cluster can't store indexes. May be empty.
-  std::function<bool()> allows_indexes = {};
   store::IdmpConfig idmp = {};     // stream-idmp-duration, stream-idmp-maxsize
   bool always_shows_idmp = false;  // stream-idmp-always-show
   int64_t bf_initial_size = 100;

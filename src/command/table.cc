@@ -104,9 +104,6 @@ Command& CommandTable::add(const CommandSpec& spec, const Command* parent) {
   command->parent = parent;
   command->table = this;
   command->index = static_cast<uint32_t>(all_.size());
-  // Release 0.5.0 has published FT.CONFIG's statistics under that name alone.
-  const bool counts_as_parent = parent != nullptr && spec.group == CommandGroup::search;
-  command->stats_index = counts_as_parent ? parent->index : command->index;
   command->flags = spec.flags;
   command->categories = derived_categories(spec);
   command->full_name = to_lower(spec.name);

@@ -26,11 +26,10 @@ struct Command {
   const CommandSpec* spec = nullptr;
   const Command* parent = nullptr;
   const CommandTable* table = nullptr;
-  uint32_t index = 0;        // dense, over commands and subcommands: metrics live in an array
-  uint32_t stats_index = 0;  // the index under which statistics count its calls
-  uint32_t flags = 0;        // the row's, and movablekeys where the key specs call for it
-  uint32_t categories = 0;   // AclCategory, derived and stated
-  std::string full_name;     // "get", "config|get"
+  uint32_t index = 0;       // dense, over commands and subcommands: metrics live in an array
+  uint32_t flags = 0;       // the row's, and movablekeys where the key specs call for it
+  uint32_t categories = 0;  // AclCategory, derived and stated
+  std::string full_name;    // "get", "config|get"
   // The classic triple that COMMAND INFO shows: absolute positions, a negative last_key counts
   // from the end; all 0 where there are no keys at fixed places.
   int first_key = 0;

@@ -63,7 +63,7 @@ std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
   if (!found) {
     const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = value};
     return {[change](const ClusterMap& map) -> std::optional<topology::MapChange> {
-      // Even an empty value would lock older releases out.
+      // Even an empty value would raise the directories' data format.
       if (change.name == topology::kKeyGroupsSetting && change.value == key_groups_of(map))
         return std::nullopt;
       return change;
@@ -176,9 +176,6 @@ void change_in_map(ContextOf<NodeView> context, const Settings::Change& wanted, 
   }
   if (row.name == topology::kPrimaryRackSetting && !is_usable_rack(cluster.map(), *value)) {
     return refuse("no member is in that rack");
-  }
-  if (row.name.starts_with("search-") && !cluster.supports(topology::Feature::query_settings)) {
-    return refuse("it needs release 0.6.0 or later on every node of the cluster");
   }
   if (row.name == topology::kKeyGroupsSetting) {
     const std::string_view obstacle = topology::key_groups_obstacle(cluster.map(), *value);

@@ -11,7 +11,6 @@
 #include "access/user_lines.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "config/command_table.h"
@@ -54,17 +53,6 @@ bool has_users(const ClusterMap& map) {
 const std::string* default_line(const ClusterMap& map) {
   return has_users(map) ? map.find_setting(setting_of_user(User::kDefaultName)) : nullptr;
 }
-
-// A setting of the map that bars nodes too old to parse some user's line.
-struct Marker {
-  std::string_view setting;
-  bool (User::*is_needed_by)() const;
-};
-
-constexpr auto kMarkers = std::to_array<Marker>({
-    {topology::kUserRatesSetting, &User::has_rate_or_levels},
-    {topology::kOrderRulesSetting, &User::has_order_rule},
-});
 
 // Returns the total size of all users' ACL lines.
 size_t bytes_of_users(const ClusterMap& map) {
@@ -184,9 +172,8 @@ User MapUsers::find_in(const ClusterMap& map, std::string_view name) const {
 struct MapUsers::Draft {
   std::string name;
   std::vector<std::string> rules;
-  std::string line{};          // the ACL line from the last time that the rules were applied
-  std::optional<User> user{};  // the user of that line
-  std::string problem{};       // the error, if the user cannot be changed
+  std::string line{};     // the ACL line from the last time that the rules were applied
+  std::string problem{};  // the error, if the user cannot be changed
 };
 
 void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
@@ -195,7 +182,6 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
   const std::vector<std::string_view> words(draft.rules.begin(), draft.rules.end());
   const auto applied = user.apply_all(words, node_.exec.rights().rule_context());
   draft.line = access::line_of(user);
-  draft.user = user;
   if (!applied) draft.problem = "ERR " + applied.error();
   if (draft.line.size() > topology::kSettingValueMax) draft.problem = errors::kUsersTooLarge;
   const size_t others = bytes_of_users(map) - (present != nullptr ? present->size() : 0);
@@ -214,15 +200,11 @@ void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
   const auto draft =
       std::make_shared<Draft>(Draft{.name = named[0], .rules = {rules.begin(), rules.end()}});
   std::vector<ChangeStep> steps;
-  for (const Marker& marker : kMarkers) {
-    const bool is_needed = std::ranges::any_of(own, marker.is_needed_by);
-    steps.emplace_back([this, draft, marker, is_needed](const ClusterMap& map) {
-      draw_up(*draft, map);
-      const bool is_set = draft->problem.empty() &&
-                          (is_needed || (draft->user && (*draft->user.*marker.is_needed_by)()));
-      return is_set ? set_to(std::string(marker.setting), "yes")(map) : std::nullopt;
-    });
-  }
+  // The following steps are skipped if the rules are refused.
+  steps.emplace_back([this, draft](const ClusterMap& map) -> std::optional<topology::MapChange> {
+    draw_up(*draft, map);
+    return std::nullopt;
+  });
   const auto unless_refused = [&draft](ChangeStep step) -> ChangeStep {
     return [draft, step = std::move(step)](const ClusterMap& map) {
       return draft->problem.empty() ? step(map) : std::nullopt;
@@ -267,10 +249,6 @@ void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
   for (const User& user : changed) named.push_back(user.name());
   for (User& user : own_users(named)) changed.push_back(std::move(user));
   std::vector<ChangeStep> steps;
-  for (const Marker& marker : kMarkers) {
-    if (std::ranges::none_of(changed, marker.is_needed_by)) continue;
-    steps.push_back(set_to(std::string(marker.setting), "yes"));
-  }
   std::vector<std::string> lines;
   std::map<std::string_view, size_t> all;  // the size of each user's line after the change
   for (const auto& [name, user] : node_.exec.rights().users())
@@ -368,16 +346,8 @@ std::vector<Setting> users_to_found_with(const SettingValues& values) {
   std::vector<Setting> found;
   if (values.users.empty()) return found;
   found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
-  const access::RuleContext context = stored_line_context();
-  std::vector<User> users;
   for (const std::string& line : values.users) {
-    const auto user = access::user_of_line(line, context);
-    if (user) users.push_back(*user);
     found.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
-  }
-  for (const Marker& marker : kMarkers) {
-    if (std::ranges::none_of(users, marker.is_needed_by)) continue;
-    found.push_back({.name = std::string(marker.setting), .value = "yes"});
   }
   return found;
 }

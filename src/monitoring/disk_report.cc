@@ -107,11 +107,7 @@ void reply_with_disks(ContextOf<MonitoringParts> context) {
     later.write([&answers](resp::ReplyWriter& reply) { write_disk_answers(reply, answers); });
   };
   NodeQueries& queries = node.shared_data->node_queries();
-  using Kind = member::Notification::Kind;
-  const bool has_own_kind =
-      supports(node.runtime.cluster()->map(), topology::Feature::disk_queries);
-  queries.ask(has_own_kind ? Kind::disk_query : Kind::disk_level, {},
-              queries.serving_nodes(topology::Feature::disk_levels), ended);
+  queries.ask(member::Notification::Kind::disk_query, {}, queries.serving_nodes(), ended);
 }
 
 void answer_disk_query(MonitoringParts& node, const member::Notification& question) {

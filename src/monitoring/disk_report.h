@@ -12,8 +12,8 @@ struct MonitoringParts;
 // Writes the field "disk", which is null until the free space has been measured.
 void write_disk_use(MonitoringParts& node, JsonWriter& out);
 
-// Leaves out members that don't answer in time or run a release before 0.5.0. If the reply can't
-// wait, as in MULTI, it lists only this node.
+// Leaves out members that don't answer in time. If the reply can't wait, as in MULTI, it lists
+// only this node.
 void reply_with_disks(ContextOf<MonitoringParts> context);
 
 void answer_disk_query(MonitoringParts& node, const member::Notification& question);

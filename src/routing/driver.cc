@@ -188,11 +188,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
 }
 
 void Driver::observe_stay(member::Command& command, member::Ended& ended) {
-  if (!requests().is_redirected(command.script) ||
-      (!shared_.replication().supports(topology::Feature::script_returns) &&
-       !QUORIS_PLANTED("transactions: an older sequencer is asked whether a script stays"))) {
-    return;
-  }
+  if (!requests().is_redirected(command.script)) return;
   ask_for_stay(command.content);
   ended = [this, script = command.script, inner = std::move(ended)](Outcome outcome,
                                                                     std::string&& reply) {
@@ -390,11 +386,8 @@ void Driver::begin_record(Run& run, const Session& session, const Recording& rec
                           Step& first) {
   using Kind = Recording::Kind;
   if (recording.kind == Kind::split && !std::holds_alternative<step::Reply>(first)) {
-    // The release that reads bundles also reads the mark of a part.
-    if (PlanRecorder::is_whole(*recording.command, first) || session.policy.has_fixed_routes ||
-        !shared_.replication().supports(topology::Feature::bundles)) {
+    if (PlanRecorder::is_whole(*recording.command, first) || session.policy.has_fixed_routes)
       return;
-    }
   }
   run.recorded = recording.kind;
   if (run.recorded != Kind::split && run.recorded != Kind::local) return;

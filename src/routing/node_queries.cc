@@ -31,12 +31,11 @@ std::vector<NodeNumber> NodeQueries::answering_nodes() const {
   return nodes;
 }
 
-std::vector<NodeNumber> NodeQueries::serving_nodes(std::optional<topology::Feature> feature) const {
+std::vector<NodeNumber> NodeQueries::serving_nodes() const {
   const member::Member& cluster = *runtime_.cluster();
   std::vector<NodeNumber> nodes{cluster.number()};
   if (replication_.is_cut_off()) return nodes;
   for (const NodeNumber node : answering_nodes()) {
-    if (feature && !topology::supports(*cluster.map().find(node), *feature)) continue;
     if (node != cluster.number() && !cluster.details(node).is_loading) nodes.push_back(node);
   }
   return nodes;

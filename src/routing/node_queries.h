@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,10 +30,9 @@ class NodeQueries {
   // Returns the members that are not down.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
-  // Returns this node, and the members that are neither down nor loading, and have the feature if
-  // one is given. A node that is cut off returns only itself.
-  [[nodiscard]] std::vector<NodeNumber> serving_nodes(
-      std::optional<topology::Feature> feature = std::nullopt) const;
+  // Returns this node, and the members that are neither down nor loading. A node that is cut off
+  // returns only itself.
+  [[nodiscard]] std::vector<NodeNumber> serving_nodes() const;
 
   // Sends a query with the given `subject`. `ended` is never called from inside this call.
   void ask(member::Notification::Kind kind, std::string_view subject,

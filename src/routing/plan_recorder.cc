@@ -43,7 +43,7 @@ void PlanRecorder::mark_parts(Step& any) {
 PlanRecorder::Open PlanRecorder::begin(const Caller& caller, const Recording& recording) {
   const command::Command& command = *recording.command;
   const std::span<const std::string_view> words = recording.arguments;
-  reporter_.report_call({.command = command.stats_index});
+  reporter_.report_call({.command = command.index});
   reporter_.report_to_monitors(caller, words);
   if (words.size() + total_length(words) <= kOpenCommandBytesMax) return {{command, words}};
   const std::vector<std::string> shown = Slowlog::shortened(words);
@@ -55,14 +55,14 @@ void PlanRecorder::end(const Caller& caller, const Open& open, uint64_t nanoseco
                        std::string_view reply) {
   if (reply.starts_with('-')) {
     reporter_.report_call(
-        {.command = open.command.command->stats_index, .has_failed = true, .is_retry = true});
+        {.command = open.command.command->index, .has_failed = true, .is_retry = true});
   }
   record_duration(caller, open.command, nanoseconds, reply.size(), open.shortened_from);
 }
 
 void PlanRecorder::record(const Caller& caller, std::span<const RanCommand> ran) {
   for (const RanCommand& one : ran) {
-    reporter_.report_call({.command = one.command.command->stats_index,
+    reporter_.report_call({.command = one.command.command->index,
                            .has_failed = one.has_failed,
                            .nanoseconds = one.nanoseconds});
     reporter_.report_to_monitors(caller, views_of_queued(one.command));
@@ -74,7 +74,7 @@ void PlanRecorder::record_exec(const Caller& caller, std::span<const RanCommand>
   static constexpr std::string_view kExec = "EXEC";
   reporter_.report_to_monitors(caller, {&kExec, 1});
   if (ran.empty()) return;
-  const uint32_t exec = runtime_.commands().find_original(kExec)->stats_index;
+  const uint32_t exec = runtime_.commands().find_original(kExec)->index;
   uint64_t nanoseconds = 0;
   for (const RanCommand& one : ran) nanoseconds += one.nanoseconds;
   reporter_.report_call({.command = exec, .nanoseconds = nanoseconds});
@@ -84,7 +84,7 @@ void PlanRecorder::record_exec(const Caller& caller, std::span<const RanCommand>
 void PlanRecorder::record_duration(const Caller& caller, const QueuedCommand& command,
                                    uint64_t nanoseconds, size_t reply_bytes,
                                    size_t shortened_from) {
-  reporter_.report_latency(command.command->stats_index, nanoseconds);
+  reporter_.report_latency(command.command->index, nanoseconds);
   const std::vector<std::string_view> words = views_of_queued(command);
   const FinishedCommand finished{
       .arguments = words, .microseconds = nanoseconds / kNsPerUs, .reply_bytes = reply_bytes};

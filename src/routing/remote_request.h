@@ -130,7 +130,7 @@ struct TrackedAnswer {
 class RemoteRequestWriter {
  public:
   // Begins a request. The primary enforces the ACL rules of `user`. Pass null unless the command
-  // needs_rules(), because older releases can't read a request that names a user.
+  // needs_rules().
   RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                       const access::User* user = nullptr);
 
@@ -256,7 +256,7 @@ class RemoteRequestReader {
 void allow_redirect(std::string& request);
 
 // Asks the sequencer to mark the reply if the request's scripts have stayed in their partition.
-// Needs Feature::script_returns. REQUIRES: the request is a `command` or a `transaction`.
+// REQUIRES: the request is a `command` or a `transaction`.
 void ask_for_stay(std::string& request);
 void add_stay_mark(std::string& reply);
 // Removes the mark from the reply. Returns false if there is none.
@@ -265,7 +265,7 @@ void add_stay_mark(std::string& reply);
 // REQUIRES: the request has no ScriptOptions, and does not ask for a position.
 void set_request_kind(std::string& request, RemoteRequestKind kind);
 
-// Says that the sender has counted the command that this is a part of. Needs release 0.5.0.
+// Says that the sender has counted the command that this is a part of.
 // REQUIRES: the request is a `command` or a `stamped_read`, as for set_request_kind().
 void mark_as_part(std::string& request);
 

@@ -235,7 +235,7 @@ Route Router::expected_route(const Call& call) { return choose(call, RouteProbe(
   const PlannedKey key = call.key;
   const Route route = choice.route;
   const PartitionIndex partition = choice.placement.partition;
-  if (uses_indexes(command) && run_search(route, call, reply)) [[unlikely]]
+  if (uses_indexes(command) && run_search(route, call)) [[unlikely]]
     return route;
   switch (route) {
     case Route::hint:
@@ -294,21 +294,16 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   return Routed::away;
 }
 
-bool Router::run_search(Route route, const Call& call, resp::ReplyWriter& reply) {
+bool Router::run_search(Route route, const Call& call) {
   if (route == Route::barrier || route == Route::cut_off) return false;
   Session& session = call.session;
-  if (!replication_.supports(topology::Feature::search)) {
-    reply.error(search::schema_errors::kOlderMembers);
-    return true;
-  }
   if (is_index_query(call.command)) {
     shared_.search_service().start_query(session, call.command, call.arguments,
                                          route == Route::local_replica);
     return true;
   }
   if (route != Route::sequencer || session.policy.has_fixed_routes ||
-      !drops_all_documents(call.command, call.arguments) ||
-      !replication_.supports(topology::Feature::query_settings)) {
+      !drops_all_documents(call.command, call.arguments)) {
     return false;
   }
   const member::OrderedWork work =

@@ -100,7 +100,7 @@ class Router final : public CommandRouter {
   // Returns the route that the command has taken, which differs only if it can't run in place.
   [[nodiscard]] Route run(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
   // Returns false if the search command takes its route like any other command.
-  [[nodiscard]] bool run_search(Route route, const Call& call, resp::ReplyWriter& reply);
+  [[nodiscard]] bool run_search(Route route, const Call& call);
 
   // --- the same for EXEC (router_exec.cc)
   [[nodiscard]] KeyPlacement place_queue(Session& session, const command::Command& command);

@@ -100,9 +100,6 @@ void SharedData::receive(ClusterObserver& observer) {
   split_progress_.begin_turn();
   router_.waits().follow_primaries();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
-  if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();
-  if (storage_.store().has_needed(store::DataFormat::modules)) cluster_.note_module_types();
-  if (storage_.store().has_needed(store::DataFormat::key_moves)) cluster_.note_key_moves();
   if (storage_.store().has_needed(store::DataFormat::search)) cluster_.note_indexes();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);

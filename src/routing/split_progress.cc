@@ -58,7 +58,7 @@ void SplitProgress::follow_map() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   map_version_ = map.version;
   check_key_groups(map);
-  // An older release would split without the groups, and this one could not replay that split.
+  // A release without key groups would split without them, so it must not open this directory.
   if (map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
     storage_.store().need_format(store::DataFormat::key_groups);
     storage_.durability().note_key_groups();

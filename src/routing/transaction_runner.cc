@@ -136,8 +136,7 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
 std::string TransactionRunner::answer_query(std::span<const PartitionIndex> partitions,
                                             std::string_view query) {
   return search::answer_node_query(storage_.indexing().engine(), storage_.store(), partitions,
-                                   query,
-                                   runtime_.replication()->supports(topology::Feature::query_jobs));
+                                   query);
 }
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {

@@ -158,7 +158,6 @@ class ConvergencePlan final : public Plan {
     }
     std::vector<PartitionIndex> left;
     for (size_t i = 0; i < left_.size(); ++i) {
-      if (i < responses.size() && cannot_tell(responses[i])) return step::Reply{kCannotTell};
       if (i >= responses.size() || responses[i].reply != kInSyncReply) left.push_back(left_[i]);
     }
     const bool were_in_sync = left.size() + responses.size() == left_.size();
@@ -171,14 +170,6 @@ class ConvergencePlan final : public Plan {
   [[nodiscard]] std::string timeout_reply() const override { return ":0\r\n"; }
 
  private:
-  static constexpr const char* kCannotTell =
-      "-ERR a primary runs an earlier version of Quoris and can't tell whether its replicas are in "
-      "sync\r\n";
-
-  static bool cannot_tell(const Response& response) {
-    return response.outcome == member::Outcome::done && response.is_error();
-  }
-
   [[nodiscard]] Step probe(const PlanContext& context, size_t count) const {
     return probe_each({left_.data(), count}, Level::all,
                       RemoteRequestWriter(RemoteRequestKind::in_sync, context.client).take());

@@ -29,16 +29,10 @@ NodeNumber next_master(const member::Member& cluster, NodeNumber master) {
   return lowest;
 }
 
-// Waits until `former` is no longer the master, and then makes it disconnect its clients.
+// Waits until `former` is no longer the master.
 void await_handover(Runtime& runtime, NodeNumber former, uint64_t waited_us,
                     const ChangeDone& done) {
-  member::Member& cluster = *runtime.cluster();
-  if (topology::client_master(cluster.map()) != former) {
-    const topology::Member* const replaced = cluster.map().find(former);
-    if (replaced == nullptr) return done({});
-    return cluster.propose(topology::record_drill(cluster.map(), *replaced),
-                           [done](const auto& /*result*/) { done({}); });
-  }
+  if (topology::client_master(runtime.cluster()->map()) != former) return done({});
   if (waited_us > member::timing().transfer_retry_us) {
     return done(std::string(command::errors::kNoGoodReplica));
   }
@@ -71,7 +65,7 @@ Drill plan_drill(SentinelParts& node, std::string_view name, SentinelChannel cha
   const NodeNumber next = next_master(cluster, master);
   if (next == topology::kNoNode) return {.refusal = command::errors::kNoGoodReplica};
   // The drill is recorded before the role moves, so that the master dismisses its clients ahead of
-  // the announcement. Older releases act only on the second record, which follows the move.
+  // the announcement.
   if (cluster.map().partitions.size() == 1) {
     // The master is the primary, which drains its requests before it hands over.
     return {.steps = {drill_record(master), &topology::request_handover},
@@ -82,7 +76,7 @@ Drill plan_drill(SentinelParts& node, std::string_view name, SentinelChannel cha
   const auto move_role = [next](const topology::ClusterMap& map) {
     return std::optional<topology::MapChange>(topology::record_client_master(map, next));
   };
-  return {.steps = {drill_record(master), move_role, drill_record(master)}};
+  return {.steps = {drill_record(master), move_role}};
 }
 
 }  // namespace quoris::server

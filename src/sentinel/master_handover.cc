@@ -11,7 +11,6 @@
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failover_drill.h"
-#include "cluster/topology/features.h"
 #include "sentinel/parts.h"
 #include "sentinel/sentinel.h"
 #include "server/settings/client_port.h"
@@ -121,9 +120,7 @@ bool MasterHandover::is_healthy(NodeNumber node) const {
     return false;
   }
   // Its lease says nothing here: that also lapses while slow disks delay the handover.
-  if (node == cluster_.number()) return true;
-  return topology::supports(*member, topology::Feature::dismissals) &&
-         !seems_dead(cluster_.view(), node);
+  return node == cluster_.number() || !seems_dead(cluster_.view(), node);
 }
 
 bool MasterHandover::has_listeners() const {

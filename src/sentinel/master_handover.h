@@ -6,7 +6,7 @@
 // roles and holds queries for the master. The former master also holds its new connections.
 //
 // Limits: the delay is at most 500 ms, unless the former master reports commands that it has yet to
-// answer. A former master that is dead or in trouble, or runs an older release, delays nothing.
+// answer. A former master that is dead or in trouble delays nothing.
 #pragma once
 
 #include <cstdint>

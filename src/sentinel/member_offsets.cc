@@ -74,9 +74,7 @@ const MemberOffsets* MasterOffsets::find(const ClusterView& view) {
   const member::Member& cluster = *node_.runtime.cluster();
   const NodeNumber master =
       cluster.map().is_founded() ? node_.sentinel->handover.master() : cluster.number();
-  const topology::Member* const asked = cluster.map().find(master);
-  if (master == cluster.number() || asked == nullptr ||
-      !topology::supports(*asked, topology::Feature::offset_queries)) {
+  if (master == cluster.number() || cluster.map().find(master) == nullptr) {
     offsets_ = member_offsets(node_);
     return &offsets_;
   }

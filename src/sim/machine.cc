@@ -187,7 +187,7 @@ Status Machine::open_member(Life& life) {
   const std::string_view program =
       installed_ != nullptr ? installed_->name : server::kQuorisVersion;
   member::StartConfig config = start_config(life.settings);
-  if (installed_ == nullptr) config.token = (uint64_t{options_.index} << 32U) + lives_;
+  config.token = (uint64_t{options_.index} << 32U) + lives_;
   config.mode = life.mode;
   config.is_doubtful =
       world_.shares_data() && control::is_doubtful_directory(disk_, *life.directory);

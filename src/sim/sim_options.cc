@@ -142,11 +142,10 @@ Status set_racks(SimOptions& options, std::string_view value) {
 }
 
 Status set_upgrade(SimOptions& options, std::string_view value) {
-  options.upgrade_from = find_older_release(value);
+  const Release& previous = previous_release();
+  options.upgrade_from = value == previous.name ? &previous : nullptr;
   if (options.upgrade_from != nullptr || value == "none") return ok();
-  std::string names;
-  for (const Release& release : older_releases()) names += fmt::format("{}, ", release.name);
-  return wrong(value, names + "or none");
+  return wrong(value, fmt::format("{} or none", previous.name));
 }
 
 Status set_acts(SimOptions& options, std::string_view value) {
@@ -482,9 +481,6 @@ Status check_key_groups_option(const SimOptions& options) {
   if (!options.has_key_groups) return ok();
   if (!options.shared)
     return Error{Errc::invalid_argument, "sim: --key-groups needs --search or --shared"};
-  if (options.upgrade_from != nullptr) {
-    return contradiction("key-groups", "upgrade-from", "older releases have no key groups");
-  }
   for (const std::string& name : options.scenarios) {
     if (find_scenario(name)->allows_key_groups) continue;
     return contradiction("key-groups", "scenario", name + " places its keys itself");

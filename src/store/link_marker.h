@@ -1,8 +1,8 @@
 // The value under kLinkMarkerKey: how far a partition has followed a REPLICAOF source. A standalone
 // node has a marker only while it loads a full sync.
 //
-// Markers are persisted and sent, and older releases refuse one with further fields. So the failure
-// flag is a suffix, which is present only if it is set. Pure.
+// Markers are persisted and sent, and stored ones lack a field for failures. So the failure flag
+// is a suffix, which is present only if it is set. Pure.
 #pragma once
 
 #include <compare>

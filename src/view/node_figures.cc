@@ -19,7 +19,7 @@ std::vector<const CommandStats*> polling_stats(Runtime& runtime) {
   for (const char* const name :
        {"STATUS", "HOTKEYS", "EXPLAIN", "HELLO", "FT._LIST", "FT.INFO", "REPLCONF"}) {
     if (const command::Command* const command = runtime.commands().find_original(name))
-      found.push_back(&runtime.stats().commands[command->stats_index]);
+      found.push_back(&runtime.stats().commands[command->index]);
   }
   return found;
 }

@@ -147,7 +147,8 @@ TEST_CASE("user: a rate and consistency levels stand among the rules, if there a
   CHECK(apply(user, {"rate=0", "consistency=default"}) == "OK");
   CHECK(user.describe() == before);
   CHECK(apply(user, {"rate=5", "consistency=one", "reset"}) == "OK");
-  CHECK_FALSE(user.has_rate_or_levels());
+  CHECK(user.rate() == 0);
+  CHECK(user.levels() == UserLevels{});
 }
 
 TEST_CASE("user: what is no rate and no level is refused, and nothing changes", "[access]") {

@@ -398,8 +398,6 @@ bool terms_have_one_leader() {
     if (!leads(third)) continue;
     ++tried;
     voter.cut_power();
-    // After a roll call the election would pick another term, which hides the second vote.
-    voter.install(find_older_release("0.5.0"));
     cut_off(bench, third, true);
     cut_off(bench, first, false);
     bench.run(1);

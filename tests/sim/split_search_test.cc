@@ -21,7 +21,8 @@ TEST_CASE("split search: about one seed in six splits", "[sim]") {
   const size_t splitting = seeds[SplitMode::command] + seeds[SplitMode::automatic];
   CHECK(splitting > 70);
   CHECK(splitting < 130);
-  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--upgrade-from", "0.5.0"}));
+  CHECK_FALSE(parse_sim_options(
+      Arguments{"--split", "auto", "--upgrade-from", std::string(previous_release().name)}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--partitions", "1"}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--alone"}));
 }
@@ -45,11 +46,9 @@ TEST_CASE("split search: some sharded runs have key groups", "[sim]") {
     const SimOptions drawn = draw_options(open, seed);
     if (!drawn.key_layout.has_groups()) continue;
     ++seeds[drawn.split];
-    REQUIRE(drawn.upgrade_from == nullptr);
   }
   CHECK(seeds[SplitMode::no] > 10);
   CHECK(seeds[SplitMode::command] + seeds[SplitMode::automatic] > 10);
-  CHECK_FALSE(parse_sim_options(Arguments{"--key-groups", "yes", "--upgrade-from", "0.5.0"}));
 }
 
 TEST_CASE("split search: a key outside its group's partition is noticed", "[sim]") {

@@ -20,55 +20,56 @@ TEST_CASE("upgrade: some seeds draw an older release, and nothing else changes",
     REQUIRE(describe_options(drawn) == describe_options(draw_options(never, seed)));
     REQUIRE(draw_options(named, seed).upgrade_from == nullptr);
   }
-  for (const Release& release : older_releases()) CHECK(seeds[&release] > 5);
+  CHECK(seeds[&previous_release()] > 10);
   CHECK(seeds[nullptr] > 375);
 }
 
 TEST_CASE("upgrade: the option is replayed, and refused where it cannot work", "[sim]") {
   using Words = std::vector<std::string>;
-  CHECK(replay_command(options_of({"--upgrade-from", "0.5.0"}), 7) ==
-        "quoris sim --seed 7 --search --split no --follower no --upgrade-from 0.5.0 --trace");
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.3.0"}));
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.5.0", "--alone"}));
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.5.0", "--scenario", "failover"}));
+  CHECK(replay_command(options_of({"--upgrade-from", "0.6.0"}), 7) ==
+        "quoris sim --seed 7 --search --split no --follower no --upgrade-from 0.6.0 --trace");
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.5.0"}));
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.6.0", "--alone"}));
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.6.0", "--scenario", "failover"}));
+}
+
+SimOptions quiet_upgrade(const std::string& scenarios) {
+  return options_of({"--shared", "--upgrade-from", std::string(previous_release().name),
+                     "--scenario", scenarios, "--faults", "none", "--time", "10s", "--partitions",
+                     "4", "--replication-factor", "2", "--clients", "1"});
 }
 
 TEST_CASE("upgrade: an older member gets nothing that its release does not know", "[sim]") {
   const std::string scenarios = GENERATE("value-types,write-ranks,mixed-levels", "renames");
-  for (const Release& release : older_releases()) {
-    const SimOptions options =
-        options_of({"--shared", "--upgrade-from", std::string(release.name), "--scenario",
-                    scenarios, "--faults", "none", "--time", "10s", "--partitions", "4",
-                    "--replication-factor", "2", "--clients", "1"});
-    const SimReport report = run_simulation(options, 1);
-    INFO(release.name << ": " << complaints_of(report));
-    CHECK(report.passed());
-    CHECK(report.reached.contains("upgrade: all nodes know that it is complete"));
-  }
+  const SimReport report = run_simulation(quiet_upgrade(scenarios), 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("upgrade: all nodes know that it is complete"));
 }
 
-TEST_CASE("upgrade: move_key mutations need their gate", "[sim]") {
-  if (!kHasPlantedBugs) return;
-  SimOptions options = options_of({"--shared", "--upgrade-from", "0.4.0", "--scenario", "renames",
-                                   "--faults", "none", "--time", "10s", "--partitions", "4",
-                                   "--replication-factor", "2", "--clients", "1"});
-  options.plant = "upgrade: an older member gets move_key mutations";
+TEST_CASE("upgrade: a mutation that the older release lacks is reported", "[sim]") {
+  Release lacking = previous_release();
+  std::vector<WireRange> known(lacking.known.begin(), lacking.known.end());
+  for (WireRange& range : known) {
+    if (range.family == WireFamily::mutation) range.last = raw(store::MutationKind::move_key) - 1U;
+  }
+  lacking.known = known;
+  SimOptions options = quiet_upgrade("renames");
+  options.upgrade_from = &lacking;
   CHECK(seed_that_finds(options, {.checker = "releases", .words = "mutation kind 19"},
                         {.count = 10}));
 }
 
 TEST_CASE("upgrade: it is complete once all nodes are upgraded", "[sim]") {
   constexpr uint64_t kEndUs = 8'000'000;
-  for (const Release& release : older_releases()) {
-    World world({.nodes = 2, .is_cluster = true, .shares_data = true, .settings = {}});
-    FaultDriver faults(world, {.kinds = {}, .until_us = kEndUs});
-    RollingUpgrade upgrade(world, faults, &release);
-    upgrade.start(kEndUs / 2);
-    world.start();
-    CHECK_FALSE(upgrade.is_complete());
-    world.queue().run_until(kEndUs);
-    CHECK(upgrade.is_complete());
-  }
+  World world({.nodes = 2, .is_cluster = true, .shares_data = true, .settings = {}});
+  FaultDriver faults(world, {.kinds = {}, .until_us = kEndUs});
+  RollingUpgrade upgrade(world, faults, &previous_release());
+  upgrade.start(kEndUs / 2);
+  world.start();
+  CHECK_FALSE(upgrade.is_complete());
+  world.queue().run_until(kEndUs);
+  CHECK(upgrade.is_complete());
 }
 
 }  // namespace

@@ -3,52 +3,15 @@
 #include <fmt/format.h>
 
 #include "cluster/control/identity/second_process.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
-#include "cluster/topology/key_groups.h"
 #include "cluster/topology/node_numbers.h"
-#include "cluster/topology/operator_settings.h"
 
 namespace quoris::control {
 
 using bus::Notice;
 using bus::Refusal;
 using topology::Member;
-
-namespace {
-
-Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
-  return {.reason = Refusal::other_version,
-          .text = fmt::format("{} runs an older version of quoris, which {}: upgrade it to the "
-                              "version of the other nodes",
-                              peer.node.name, because)};
-}
-
-std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
-                                           const bus::PeerFacts& peer) {
-  if (peer.version < bus::kVersionOfFifthRelease &&
-      map.find_setting(topology::kKeyMovesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support data format 11, which this cluster uses");
-  }
-  if (peer.version < bus::kVersionOfFifthRelease &&
-      map.find_setting(topology::kIndexesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support data format 12, which this cluster uses");
-  }
-  if (peer.version <= bus::kVersionOfFifthRelease &&
-      map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support key groups, which this cluster has configured");
-  }
-  return std::nullopt;
-}
-
-}  // namespace
-
-void Admission::need_version(uint16_t version, std::string_view feature) {
-  if (version < needed_version_) return;
-  needed_version_ = version;
-  needed_feature_ = feature;
-}
 
 std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
   const NodeFile& file = context_.self.file;
@@ -62,11 +25,6 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
             file.cluster_name, file.cluster_id, peer.node.name, peer.cluster_id)};
   }
   if (!map.is_founded()) return std::nullopt;
-  if (peer.version < needed_version_) {
-    return refuse_older(
-        peer, fmt::format("doesn't support {}, which this cluster uses", needed_feature_));
-  }
-  if (std::optional<Notice> refusal = refuse_older_release(map, peer)) return refusal;
   if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {
     if (peer.node.number != topology::kNoNode && peer.node.number != member->number) {
       return Notice{
@@ -89,8 +47,7 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
     }
     // An uncommitted log entry can admit a peer, but never refuses one.
     if (map.find_identity(peer.node.identity) != nullptr) return std::nullopt;
-    if (peer.version >= bus::kVersionOfFifthRelease &&
-        topology::was_forgotten(map, peer.node.number, peer.node.boot)) {
+    if (topology::was_forgotten(map, peer.node.number, peer.node.boot)) {
       return Notice{.reason = Refusal::forgotten,
                     .text = "it was down for longer than forget-after"};
     }
@@ -127,8 +84,7 @@ std::optional<Notice> Admission::admit_new_node(const bus::PeerFacts& peer) cons
   if (holder == nullptr || holder->state == topology::MemberState::down) return std::nullopt;
   const bool is_running = holder->number == context_.self.number ||
                           links_.is_up(holder->number, bus::LinkKind::control);
-  const bool knows_reason = peer.version >= bus::kVersionOfFifthRelease;
-  return Notice{.reason = is_running && knows_reason ? Refusal::name_in_use : Refusal::name_taken,
+  return Notice{.reason = is_running ? Refusal::name_in_use : Refusal::name_taken,
                 .text = fmt::format("the node-id {} is already used by node {}, which is not down",
                                     peer.node.name, raw(holder->number))};
 }

@@ -17,9 +17,6 @@ class Admission {
   // Returns the reason for a refusal, or nothing.
   [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer);
 
-  // Refuses peers older than `version` from now on. `feature` names the cause and outlives this.
-  void need_version(uint16_t version, std::string_view feature);
-
  private:
   [[nodiscard]] std::optional<bus::Notice> admit_new_node(const bus::PeerFacts& peer) const;
 
@@ -27,8 +24,6 @@ class Admission {
   const bus::Links& links_;
   PeerDirectory& peers_;
   const Timekeeper& time_;
-  uint16_t needed_version_ = 0;
-  std::string_view needed_feature_;
 };
 
 }  // namespace quoris::control

@@ -24,11 +24,6 @@ Status check_backup_marker(Disk& disk, const std::string& directory, bool has_ot
           directory, kBackupMarkerName)};
 }
 
-Status write_backup_marker(Disk& disk, const std::string& directory) {
-  const auto file = disk.open(persistence::join(directory, kBackupMarkerName), Disk::Open::create);
-  return file || file.error().code == Errc::already_exists ? ok() : Status(file.error());
-}
-
 Status clear_backup_marker(Disk& disk, const std::string& directory) {
   const Status removed = disk.remove(persistence::join(directory, kBackupMarkerName));
   return removed ? disk.sync_directory(directory) : removed;

@@ -14,9 +14,6 @@ namespace quoris::control {
 [[nodiscard]] Status check_backup_marker(Disk& disk, const std::string& directory,
                                          bool has_other_members);
 
-// Keeps every release from starting the member. Durable with the next sync of the directory.
-[[nodiscard]] Status write_backup_marker(Disk& disk, const std::string& directory);
-
 // Succeeds if there is no marker.
 [[nodiscard]] Status clear_backup_marker(Disk& disk, const std::string& directory);
 

@@ -242,10 +242,8 @@ void JoinHandler::send_map(bus::PeerId guest, NodeNumber number) {
     return links_.flush();
   }
   for (size_t at = 0; at < map.size(); at += kMapPieceMax) {
-    const JoinAnswer piece{
-        .error = "the cluster map is too large for this node's version; upgrade it",
-        .is_final = at + kMapPieceMax >= map.size(),
-        .map = map.substr(at, kMapPieceMax)};
+    const JoinAnswer piece{.is_final = at + kMapPieceMax >= map.size(),
+                           .map = map.substr(at, kMapPieceMax)};
     if (channel_.send(guest, piece) != bus::SendResult::sent) break;
   }
   links_.flush();

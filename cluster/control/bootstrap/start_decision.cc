@@ -127,7 +127,6 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   std::vector<uint64_t>& tokens = self.file.tokens;
   tokens.push_back(config.token);
   if (tokens.size() > bus::kStartTokensMax) tokens.erase(tokens.begin());
-  if (config.token == 0) tokens.clear();
   const topology::Member* const own = known_map.find(self.number);
   self.has_outrun_tokens = own != nullptr && known_map.members.size() > 1 &&
                            raw(self.file.boot) >= raw(own->boot) + bus::kStartTokensMax &&

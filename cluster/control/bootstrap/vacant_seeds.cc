@@ -5,7 +5,6 @@
 #include "base/planted.h"
 #include "cluster/bus/bus.h"
 #include "cluster/control/identity/second_cluster.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/healing.h"
 
 namespace quoris::control {
@@ -13,7 +12,6 @@ namespace quoris::control {
 const std::vector<HostPort>& VacantSeeds::update(const topology::ClusterMap& map) {
   vacant_.clear();
   if (!(has_forgotten_members(map) || was_recovered(map)) ||
-      !supports(map, topology::Feature::safe_healing) ||
       QUORIS_PLANTED("loss: forgotten seeds are not called")) {
     return vacant_;
   }

@@ -20,8 +20,7 @@ inline constexpr uint32_t kUnreachableUs = 60'000'000;
 // The round trip that is reported for an open link on which nothing at all makes progress.
 inline constexpr uint32_t kStuckUs = kUnreachableUs + 1;
 
-// The round trip that a primary reports for a replica that holds back a faster majority. Releases
-// before 0.5.0 take it for a slow link.
+// The round trip that a primary reports for a replica that holds back a faster majority.
 inline constexpr uint32_t kBottleneckRoundTripUs = kUnreachableUs - 1;
 
 struct LinkReport {
@@ -44,8 +43,8 @@ struct HealthReport {
   // The nodes that report no progress on most of their own data links: the author, and the nodes
   // that have told the author so. Such a node's control link to the leader may be blocked too.
   std::vector<NodeNumber> stuck_nodes{};
-  std::vector<ReportedCondition> conditions{};  // the author's own; none before 0.5.0
-  std::optional<topology::RoomReport> room{};   // once all members run 0.6.0
+  std::vector<ReportedCondition> conditions{};  // the author's own
+  std::optional<topology::RoomReport> room{};   // none while the author is loading
 
   [[nodiscard]] bool lists_as_stuck(NodeNumber node) const {
     return std::ranges::find(stuck_nodes, node) != stuck_nodes.end();
@@ -61,7 +60,6 @@ struct HealthReport {
       &HealthReport::is_busy, &HealthReport::sync_us, &HealthReport::awaits_syncs,
       &HealthReport::stuck_nodes, &HealthReport::conditions, &HealthReport::room>
       kFields{};
-  static constexpr size_t kFieldsAtFirst = 7;
 };
 
 // The recent reports, by author.

@@ -15,7 +15,7 @@ namespace quoris::control {
 void mark_quarantine(const Context& context, StartMode::Kind kind);
 
 // Returns `asked`, unless that is a normal start and the directory is marked for quarantine.
-// Deletes the marker if an older release has run on the directory since.
+// Deletes the marker if it names an earlier start of the directory.
 [[nodiscard]] StartMode marked_start_mode(Disk& disk, const std::string& directory,
                                           StartMode asked);
 

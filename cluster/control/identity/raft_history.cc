@@ -3,14 +3,12 @@
 #include <fmt/format.h>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "persistence/paths.h"
 
 namespace quoris::control {
 
 void RaftHistory::open(const Context& context, raft::Raft& raft) {
   const Self& self = context.self;
-  if (!topology::release_supports(self.program, topology::Feature::safe_healing)) return;
   const Status opened =
       marks_.open(context.env.disk, persistence::join(self.directory, persistence::kRaftCommitName),
                   1, self.file.cluster_id);

@@ -7,7 +7,6 @@
 
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/rejoin.h"
 
@@ -77,12 +76,7 @@ RejoinVerdict judge_rejoin(const topology::ClusterMap& map, const RejoinWitness&
     verdict.answer.witnesses.push_back(
         {.number = node, .host = addresses.host, .port = addresses.cluster_port});
   }
-  // The node that asks runs this release, whatever its member has announced.
-  const auto is_current = [&query](const topology::Member& each) {
-    return each.number == query.number || topology::supports(each, topology::Feature::healing);
-  };
-  if (!std::ranges::all_of(map.members, is_current)) obstacle = "a member runs an older release";
-  if (obstacle.empty()) obstacle = membership_obstacle(map, witness, query);
+  obstacle = membership_obstacle(map, witness, query);
   if (!obstacle.empty()) return verdict;
   obstacle = data_obstacle(map, witness);
   const topology::Member* const member = map.find_name(query.name);

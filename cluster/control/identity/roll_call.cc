@@ -7,7 +7,6 @@
 #include "base/planted.h"
 #include "cluster/bus/bus.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
@@ -21,7 +20,6 @@ constexpr uint64_t kDoubtfulRollCallUs = 30'000'000;
 
 // Before and between calls. A leader is usually heard sooner, and no election begins that soon.
 constexpr uint64_t kRollCallPauseUs = 250'000;
-// Limited, because a voter that was just downgraded drops its link at each call.
 constexpr unsigned kRollCallsMax = 4;
 
 // Larger: forks share a term less often. Smaller: terms stay longer within raft::kTermLeadMax,
@@ -35,9 +33,10 @@ constexpr raft::LogBase kAboveAllLogs{.index = LogIndex{UINT64_MAX}, .term = Ter
 void RollCall::run(raft::Raft& raft, bool has_had_lease) {
   raft.set_term_step(term_step(raft.term()));
   if (state_ == State::over) return;
+  // The planted bug needs the second vote that a roll call would move to another term.
   if (has_had_lease || topology::start_count(context_.self.file.boot) <= 1 ||
-      !topology::release_supports(context_.self.program, topology::Feature::safe_healing) ||
-      !topology::supports(peers_.known_map(), topology::Feature::safe_healing)) {
+      !peers_.known_map().is_founded() ||
+      QUORIS_PLANTED("raft: a vote is sent before it is durable")) {
     state_ = State::over;
     voters_.clear();
   } else if (raft.leader() != raft::kNobody) {

@@ -18,11 +18,9 @@ std::optional<bus::Notice> refuse_second_process(const bus::PeerFacts& peer) {
   const bus::Address& there = peer.node.cluster_address;
   const bool is_same_address = here.port == there.port &&
                                (here.host.empty() || there.host.empty() || here.host == there.host);
-  // Releases before 0.5.0 send no token.
-  const bool has_tokens = (peer.node.token() != 0 || peer.connected->token() != 0) &&
-                          !QUORIS_PLANTED("identity: processes are told apart by address");
-  if (has_tokens ? peer.node.token() == peer.connected->token()
-                 : is_same_address || peer.began_here) {
+  if (QUORIS_PLANTED("identity: processes are told apart by address")
+          ? is_same_address || peer.began_here
+          : peer.node.token() == peer.connected->token()) {
     return std::nullopt;
   }
   // This is usually a restart whose old link has yet to time out, so the peer retries soon.

@@ -11,7 +11,6 @@
 #include "cluster/control/leader/leader_policy.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 
@@ -47,7 +46,7 @@ std::vector<topology::MapChange> Healer::decide(const HealingFacts& facts) {
     newcomers_.clear();
     for (const topology::Member& member : map.members) {
       if (member.state == topology::MemberState::down) continue;
-      // Only a leader of an older release declares a vacated member up.
+      // A stored map may have a vacated member that is up.
       if (is_vacated(map, member)) changes.push_back(cancel_departure(map, member));
       if (can_take_data(member) && is_waiting_newcomer(map, member.number)) {
         newcomers_.push_back(member.number);
@@ -96,7 +95,7 @@ std::vector<NodeNumber> Healer::overdue_members(const HealingFacts& facts) const
             : !is_marked_unfit(map, node) &&
                   (holds_replicas(map, node) || facts.configuration.is_voter(node)) &&
                   !QUORIS_PLANTED("healing: a live member is never replaced");
-    if (is_due && supports(map, topology::Feature::safe_healing)) overdue.push_back(node);
+    if (is_due) overdue.push_back(node);
   }
   return overdue;
 }
@@ -109,7 +108,6 @@ std::vector<topology::MapChange> Healer::review_unfit(const topology::ClusterMap
     const bool is_marked = is_marked_unfit(map, member.number);
     const bool keeps_failing = record.outages > 1 && record.unfit_us >= delay_us &&
                                is_vacated(map, member) &&
-                               supports(map, topology::Feature::safe_healing) &&
                                !QUORIS_PLANTED("healing: a crash loop gets its replicas back");
     const bool is_unfit = (is_marked || keeps_failing) && record.fit_us < delay_us;
     if (is_unfit != is_marked) changes.emplace_back(topology::mark_unfit(member.number, is_unfit));
@@ -162,7 +160,7 @@ std::vector<topology::MapChange> Healer::forget_vacated(const HealingFacts& fact
   const uint64_t delay_us = healing_delay_us(map, topology::kForgetAfterSetting);
   for (const auto& [node, since_us] : empty_since_us_) {
     if (delay_us == 0 || facts.now_us < since_us + delay_us) continue;
-    if (facts.configuration.is_voter(node) || !supports(map, topology::Feature::healing)) continue;
+    if (facts.configuration.is_voter(node)) continue;
     if (has_all_majorities(facts) ||
         QUORIS_PLANTED("healing: a member is forgotten in an outage")) {
       return forget(map, *map.find(node));

@@ -15,7 +15,6 @@
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failure_domains.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/plan_costs.h"
@@ -79,9 +78,6 @@ std::optional<std::string> rack_gaining_majority(const ClusterMap& map,
 
 VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumber>& dead) {
   const ClusterMap& map = facts.map;
-  if (!supports(map, topology::Feature::healing)) {
-    return {.obstacle = "a member has a release before 0.5.0, so use CLUSTER REMOVE"};
-  }
   if (are_moves_paused(map)) return {.obstacle = "rebalancing is paused"};
   const ClusterMap after = after_vacating(map, dead);
   const std::vector<NodeNumber> damaged = damaged_primaries(facts);
@@ -99,9 +95,9 @@ VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumb
   }
   const auto [closed, plan, defers_balancing] = RoomEstimate(after, facts.view).fit_plan();
   const bool has_alternative =
-      plan.blocked == 0 && supports(map, topology::Feature::safe_healing) &&
-      std::ranges::none_of(after.partitions,
-                           [&](const auto& one) { return must_move(after, one); });
+      plan.blocked == 0 && std::ranges::none_of(after.partitions, [&](const auto& one) {
+        return must_move(after, one);
+      });
   if (!closed.empty() && !has_alternative) return {.obstacle = describe_shortages(map, closed)};
   const std::optional<std::string> rack = rack_gaining_majority(after, plan);
   if (!rack || QUORIS_PLANTED("healing: a rack gains a majority")) return {};

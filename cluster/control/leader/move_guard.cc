@@ -7,7 +7,6 @@
 #include "cluster/control/leader/leader_policy.h"
 #include "cluster/control/leader/room_estimate.h"
 #include "cluster/topology/closed_members.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/group_fit.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/split_policy.h"
@@ -29,8 +28,7 @@ std::vector<topology::MapChange> MoveGuard::review(const HealingFacts& facts) {
   const topology::ClusterMap& map = facts.map;
   const auto is_marked = [&map](const auto& member) { return is_closed(map, member.number); };
   const bool has_marks = std::ranges::any_of(map.members, is_marked) || has_deferral_mark(map);
-  if (!supports(map, topology::Feature::safe_healing) ||
-      (!has_marks && moves_under_way(map) == 0)) {
+  if (!has_marks && moves_under_way(map) == 0) {
     plan_obstacle_.clear();
     return {};
   }
@@ -42,13 +40,11 @@ std::vector<topology::MapChange> MoveGuard::review(const HealingFacts& facts) {
 std::vector<topology::MapChange> MoveGuard::admit(const HealingFacts& facts,
                                                   std::vector<topology::PlaceStep>& batch) {
   batch_obstacle_.clear();
-  const bool has_marks = supports(facts.map, topology::Feature::safe_healing);
-  // Gossip's figures are too coarse to overrule an operator.
-  if (batch.empty() || (!has_marks && !has_replicas_to_vacate(facts.map))) return {};
+  if (batch.empty()) return {};
   const RoomEstimate estimate(facts.map, facts.view);
   const bool waits = awaits_reports(estimate, facts.now_us);
   std::vector<topology::MapChange> marks;
-  if (has_marks && !waits) marks = update_marks(facts, estimate);
+  if (!waits) marks = update_marks(facts, estimate);
   if (waits || !marks.empty()) batch.clear();
   const RoomShortages shortages = estimate.trim(batch);
   if (batch.empty() && moves_under_way(facts.map) == 0) {

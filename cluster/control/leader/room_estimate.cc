@@ -10,7 +10,6 @@
 #include "base/planted.h"
 #include "cluster/control/leader/leader_policy.h"
 #include "cluster/topology/closed_members.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/healing.h"
 
 namespace quoris::control {
@@ -35,7 +34,7 @@ constexpr uint64_t kUncheckedMovesPerLimit = 1024;
 // Moves in a cluster with less data don't wait for reports.
 constexpr uint64_t kLittleDataBytes = 8 << 20;
 
-// For older releases, and until the first report arrives.
+// Stands in until the first report arrives.
 RoomReport report_from_gossip(const membership::Load& load, const MemberView& seen,
                               uint64_t replicas) {
   RoomReport report;
@@ -147,8 +146,7 @@ DataSize RoomEstimate::estimate_size(size_t partition) const {
 }
 
 bool RoomEstimate::lacks_reports() const {
-  return !is_complete_ && supports(map_, topology::Feature::safe_healing) &&
-         (!is_ample_ || total_.memory > kLittleDataBytes);
+  return !is_complete_ && (!is_ample_ || total_.memory > kLittleDataBytes);
 }
 
 // --- one receiver --------------------------------------------------------------------------------
@@ -220,7 +218,6 @@ RoomEstimate::Fitting RoomEstimate::fit_plan() const {
   };
   Fitting balanced = close_until_fitting(false);
   if (stalled(balanced) == 0 || balanced.closed.empty() || !has_displaced_replicas(map_) ||
-      !supports(map_, topology::Feature::safe_healing) ||
       QUORIS_PLANTED("healing: balancing takes the room of a replacement")) {
     return balanced;
   }

@@ -240,7 +240,6 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
   request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
   request.executor_busy_us = 0;
-  request.is_suspected = request.has_failed_over = false;
   request.effect_if_lost = command.is_read ? Effect::ran : Effect::in_doubt;
   request.set_state(Attempt::sent);
   request.position = delegate_.send(entry.primary.node, message);
@@ -419,8 +418,7 @@ void Coordinator::retry(OpenRequest& request) {
     request.is_harmful = true;
   }
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
-  if (may_have_caused_failover(request) || request.demand() != Demand::wanted ||
-      command.content.empty() || is_batched(request)) {
+  if (request.demand() != Demand::wanted || command.content.empty() || is_batched(request)) {
     return end(request, Outcome::refused);
   }
   request.set_state(Attempt::lost);
@@ -441,14 +439,9 @@ bool Coordinator::take_back(OpenRequest& request) {
 bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry,
                           uint64_t working_us) {
   if (!request.is_sent()) return false;
-  if (delegate_.is_busy(request.executor.node)) {
-    request.executor_busy_us = delegate_.now_us();
-    request.is_suspected = request.is_suspected || may_be_long_command(request);
-  }
+  if (delegate_.is_busy(request.executor.node)) request.executor_busy_us = delegate_.now_us();
   if (entry.epoch == request.epoch || entry.primary == request.executor) return false;
   const uint64_t now_us = delegate_.now_us();
-  // The node may have recovered by the time its answer arrives.
-  if (delegate_.has_failed(request.executor.node)) request.has_failed_over = true;
   // This node reads no answer while it is busy itself.
   const uint64_t clock_us =
       QUORIS_PLANTED("busy: a coordinator's script counts as silence") ? now_us : working_us;

@@ -43,7 +43,6 @@ class Coordinator {
     [[nodiscard]] virtual const topology::Partition* entry(PartitionIndex partition) const = 0;
     [[nodiscard]] virtual bool is_current(const topology::Primary& primary) const = 0;
     [[nodiscard]] virtual bool is_busy(NodeNumber node) const = 0;
-    [[nodiscard]] virtual bool runs_script(NodeNumber node) const = 0;
     [[nodiscard]] virtual bool is_blocked(PartitionIndex partition, Level level) const = 0;
 
     [[nodiscard]] virtual member::Timeouts timeouts() const { return {}; }
@@ -82,13 +81,6 @@ class Coordinator {
 
     // Called when a script was redirected. It waits for redirect() or end_parked().
     virtual void on_parked(const OpenRequest& /*request*/) {}
-
-    // --- failovers
-    // Tells a failover from a transfer. BusyWatch implements it.
-    [[nodiscard]] virtual bool has_failed(NodeNumber /*node*/) const { return false; }
-
-    // Returns false if the node's release is older than 0.6.0.
-    [[nodiscard]] virtual bool sends_accusations(NodeNumber /*node*/) const { return true; }
   };
 
   // `sequencer` is the index under which transactions are submitted.
@@ -220,9 +212,6 @@ class Coordinator {
   void lose(OpenRequest& request);
   // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.
   void retry(OpenRequest& request);
-  // These guess whether the request has stalled a primary that sends no accusations.
-  [[nodiscard]] bool may_be_long_command(const OpenRequest& request) const;
-  [[nodiscard]] bool may_have_caused_failover(const OpenRequest& request) const;
   // Tries to withdraw the request's last attempt. Returns true if that attempt can never run.
   bool take_back(OpenRequest& request);
   [[nodiscard]] bool is_blocked(const OpenRequest& request) const;

@@ -28,25 +28,4 @@ bool Coordinator::handle_accused(OpenRequest& request, Outcome outcome) {
   return true;
 }
 
-// --- primaries of older releases ----------------------------------------------------------------
-
-bool Coordinator::may_be_long_command(const OpenRequest& request) const {
-  const Command& command = request.command;
-  const NodeNumber primary = request.executor.node;
-  if (delegate_.sends_accusations(primary)) return false;
-  if (!command.runs_script && delegate_.runs_script(primary)) return false;
-  return delegate_.now_us() > request.sent_us + command.timeout_us ||
-         (command.runs_script && !command.is_read &&
-          delegate_.is_blocked(command.partition, Level::one));
-}
-
-bool Coordinator::may_have_caused_failover(const OpenRequest& request) const {
-  if (!request.is_suspected || QUORIS_PLANTED("busy: a script is retried after its failover")) {
-    return false;
-  }
-  return request.has_failed_over || delegate_.has_failed(request.executor.node) ||
-         !delegate_.is_current(request.executor) ||
-         QUORIS_PLANTED("busy: a transfer counts as a failover");
-}
-
 }  // namespace quoris::data

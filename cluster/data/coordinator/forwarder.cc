@@ -12,7 +12,6 @@
 #include "cluster/data/slow_moves.h"
 #include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -22,11 +21,6 @@ topology::Primary Forwarder::lock_taker() const {
   const bool is_used =
       entry != nullptr && context_.partitions() > 1 && context_.map().uses_databases();
   return is_used ? entry->primary : topology::Primary();
-}
-
-bool Forwarder::sends_accusations(NodeNumber node) const {
-  const topology::Member* const primary = context_.map().find(node);
-  return primary != nullptr && topology::supports(*primary, topology::Feature::client_limits);
 }
 
 bool Forwarder::is_silent(PartitionIndex partition) const {

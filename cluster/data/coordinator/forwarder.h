@@ -36,19 +36,10 @@ class Forwarder final : public Coordinator::Delegate {
     return context_.busy().is_busy(node);
   }
 
-  [[nodiscard]] bool runs_script(NodeNumber node) const override {
-    return context_.busy().runs_script(node);
-  }
-
-  [[nodiscard]] bool has_failed(NodeNumber node) const override {
-    return context_.busy().has_failed(node);
-  }
-
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const override {
     return context_.is_blocked(partition, level);
   }
 
-  [[nodiscard]] bool sends_accusations(NodeNumber node) const override;
   [[nodiscard]] bool is_silent(PartitionIndex partition) const override;
   [[nodiscard]] bool has_heard(NodeNumber node) const override;
   [[nodiscard]] bool has_sent_hints(PartitionIndex partition) override;

@@ -82,8 +82,6 @@ class OpenRequest {
   // --- the last attempt
   Effect effect_if_lost = Effect::ran;
   member::Harm harm = member::Harm::none;  // as the primary has reported it
-  bool is_suspected = false;  // it may be the long command of a primary that sends no accusations
-  bool has_failed_over = false;  // a tick has seen the primary replaced and failed
   Epoch epoch{0};
   topology::Primary executor;
   uint64_t position = 0;  // the attempt's position in the send queue, for take_back()

@@ -39,7 +39,7 @@ void RequestQueue::admit(NodeNumber from, const Request& request, bool is_hint) 
   }
   if (is_open_ && !held_up_.contains(from)) {
     if (!gate_.has_room() || QUORIS_FAULT_POINT("data: the primary is overloaded")) {
-      // The fault point stands for an older release, which lets later requests overtake.
+      // The fault point lets later requests overtake the refused one.
       if (!gate_.has_room()) limit_.note_refused(from, request);
       return context_.refuse(from, request);
     }

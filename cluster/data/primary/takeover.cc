@@ -12,7 +12,6 @@
 #include "cluster/data/primary/progress.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -145,7 +144,6 @@ bool Takeover::has_any_results() const {
 // If all replicas that have reported come from files, they may all be on restored volumes.
 bool Takeover::awaits_restarted() {
   return !has_any_results() &&
-         topology::supports(context_.map(), topology::Feature::safe_healing) &&
          !QUORIS_PLANTED("restore: restarted replicas decide a takeover at once") &&
          waits_for_missing();
 }

@@ -8,7 +8,6 @@
 #include "base/planted.h"
 #include "cluster/data/partition.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/losses.h"
 #include "persistence/paths.h"
 
@@ -54,17 +53,13 @@ void CommitGuard::open() {
                   opened.error().message));
 }
 
-bool CommitGuard::is_enabled() const {
-  return topology::supports(context_.map(), topology::Feature::safe_healing);
-}
-
 void CommitGuard::mark(const Acknowledged& committed) {
   marks_.store(raw(committed.where.partition),
                {.epoch = raw(committed.where.epoch), .index = committed.count});
 }
 
 void CommitGuard::tick() {
-  if (++ticks_ % member::ticks_in(kCommitMarkIntervalUs) != 0 || !is_enabled()) return;
+  if (++ticks_ % member::ticks_in(kCommitMarkIntervalUs) != 0) return;
   announced_.resize(partitions_.size());
   std::map<NodeNumber, CommitPositions> messages;
   for (uint16_t i = 0; i < context_.partitions(); ++i) {
@@ -83,7 +78,6 @@ void CommitGuard::tick() {
     }
     for (const NodeNumber node : partition.entry().replicas) {
       if (node == context_.self() || std::ranges::count(receivers, node) > 0) continue;
-      // A process that has not reported its position may run an older release than the map shows.
       if (!progress.has_in_sync(node) || !context_.peers().is_linked(node)) continue;
       receivers.push_back(node);
       messages[node].all.push_back(committed);

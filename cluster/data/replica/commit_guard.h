@@ -28,7 +28,6 @@ class CommitGuard {
   [[nodiscard]] bool admits(const InSync& message);
 
  private:
-  [[nodiscard]] bool is_enabled() const;
   void mark(const Acknowledged& committed);
 
   // What this node has last announced as a partition's primary.

@@ -76,7 +76,6 @@ class Installation {
     static constexpr FieldList<&Promise::target, &Promise::end> kFields{};
   };
 
-  // Releases before 0.4.0 can't decode this, so they leave the replica partial.
   struct FilePromise : Promise {
     static constexpr FieldList<&Promise::target, &Promise::end, &Promise::next, &Promise::file>
         kFields{};

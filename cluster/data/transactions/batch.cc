@@ -13,7 +13,6 @@
 #include "base/units.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -522,11 +521,6 @@ void Batch::check_epochs() {
     due_us_ = std::max(due_us_, sent_us_ + member::timing().transfer_pause_us);
     if (entry->primary == share->primary) {
       share->epoch = entry->epoch;
-      // An older primary drops the batch's steps without an answer.
-      const topology::Member* const primary = context_.map().find(entry->primary.node);
-      if (primary == nullptr || !topology::supports(*primary, topology::Feature::lasting_locks)) {
-        fail(share->partition);
-      }
     } else if (share->has_grant ||
                QUORIS_PLANTED("transactions: a lock request ends with its primary")) {
       fail(share->partition);

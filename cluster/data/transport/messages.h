@@ -108,7 +108,7 @@ struct Acknowledgements {
   static constexpr FieldList<&Acknowledgements::all> kFields{};
 };
 
-// The changes that a quorum has, from their primary. Needs Feature::safe_healing.
+// The changes that a quorum has, from their primary.
 struct CommitPositions {
   std::vector<Acknowledged> all;
 
@@ -125,10 +125,9 @@ struct ChangesDropped {
 // The state and key count of the sender's replica. Every message of the resync that follows repeats
 // `request`.
 struct PositionReport {
-  // This bit of `request` says that the replica has a result table. A separate field would need a
-  // new message type, but a replica reports before it knows which release a restarted primary runs.
+  // This bit of `request` says that the replica has a result table.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
-  // These bits, which a Fetch may have too, are ignored by releases before 0.6.0.
+  // A Fetch may have these bits too.
   static constexpr uint64_t kWantsSize = uint64_t{1} << 61;  // before and after a resync
   static constexpr uint64_t kWantsOnlySize = uint64_t{1} << 60;
   static constexpr uint64_t kWantsNoTail = uint64_t{1} << 59;

@@ -56,7 +56,7 @@ struct RunningRequest {
   uint32_t command = 0;  // the running command of a bundle, counted from 1; otherwise 0
 };
 
-// Tells a coordinator what its request has done; Harm::none withdraws that. Since 0.6.0.
+// Tells a coordinator what its request has done; Harm::none withdraws that.
 struct Accusation {
   BootNumber primary{0};
   uint64_t request = 0;

@@ -38,7 +38,7 @@ class ReplicaBudget {
  public:
   virtual ~ReplicaBudget() = default;
 
-  // Returns false if take() refuses nothing, as while a member runs a release before 0.6.0.
+  // Returns false if take() refuses nothing.
   [[nodiscard]] virtual bool has_limit() const = 0;
 
   // Returns false if the data doesn't fit, even without the node's clients and indexes.

@@ -508,14 +508,6 @@ groups:
         annotations:
           summary: >-
             A continuous backup refuses this server, because it has the data of another. Restore what you need. Then restart the backup with the `--new-source` that it logs.
-      - alert: QuorisFollowerLacksIndexes
-        expr: >-
-          max by (job) (quoris_condition{name="follower-lacks-indexes"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            A standby runs a release without search, and lacks the indexes. Upgrade the standby. Then drop each index here, without `DD`, and create it again.
       - alert: QuorisSettingPending
         expr: >-
           max by (job) (quoris_condition{name="setting-pending"})

@@ -322,7 +322,7 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::notice,
      .scope = ConditionScope::view,
      .cause = "the nodes run different versions",
-     .remedy = "Finish the upgrade. Nodes before 0.5.0 don't report their own conditions."},
+     .remedy = "Finish the upgrade."},
     {.id = Condition::transaction_stuck,
      .name = "transaction-stuck",
      .severity = Severity::critical,
@@ -487,13 +487,6 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .remedy =
          "Restore what you need. Then restart the backup with the `--new-source` that it logs.",
      .alert = "QuorisBackupRefused"},
-    {.id = Condition::follower_lacks_indexes,
-     .name = "follower-lacks-indexes",
-     .severity = Severity::warning,
-     .scope = ConditionScope::cluster,
-     .cause = "a standby runs a release without search, and lacks the indexes",
-     .remedy =
-         "Upgrade the standby. Then drop each index here, without `DD`, and create it again."},
     {.id = Condition::setting_pending,
      .name = "setting-pending",
      .severity = Severity::warning,

@@ -91,7 +91,6 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
-  follower_lacks_indexes,
   backup_refused,
 
   setting_pending,

@@ -35,11 +35,10 @@ Parsed<CopyOptions> parse_copy_options(DataContext& context) {
 }
 
 // A string lies in its key's entry, so a new name may copy it. Returns false after an error reply.
-bool require_memory_to_move(DataContext& context, const store::Entry& entry, DbIndex to_db,
+bool require_memory_to_move(DataContext& context, const store::Entry& entry,
                             const store::HashedKey& to) {
   const bool copies = !store::Keyspace::renames_in_place(entry, to.bytes.size());
-  const bool logs_value =
-      !store::emits_rename(context.store(), entry, context.writer().db(), to_db);
+  const bool logs_value = !store::emits_rename(context.store(), entry, context.writer().db());
   return context.require_memory({.allocated = copies ? entry.own_memory() : 0,
                                  .logged = logs_value ? serialized_size(context, entry) : 0});
 }
@@ -104,7 +103,7 @@ void handle_rename(DataContext& context) {
   const store::HashedKey to = context.key(2);
   const store::Entry* const entry = context.find_for_write(from);
   if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
-  if (!require_memory_to_move(context, *entry, context.writer().db(), to)) return;
+  if (!require_memory_to_move(context, *entry, to)) return;
   if (from.bytes != to.bytes) rename(context, from, to, false);
   context.reply().ok();
 }
@@ -114,7 +113,7 @@ void handle_renamenx(DataContext& context) {
   const store::HashedKey to = context.key(2);
   const store::Entry* const entry = context.find_for_write(from);
   if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
-  if (!require_memory_to_move(context, *entry, context.writer().db(), to)) return;
+  if (!require_memory_to_move(context, *entry, to)) return;
   const bool done = from.bytes != to.bytes && rename(context, from, to, true);
   context.reply().integer(done ? 1 : 0);
 }
@@ -161,7 +160,7 @@ void handle_move(DataContext& context) {
   if (entry == nullptr || target.find_for_write(key) != nullptr) {
     return context.reply().integer(0);
   }
-  if (!require_memory_to_move(context, *entry, *to_db, key)) return;
+  if (!require_memory_to_move(context, *entry, key)) return;
   context.writer().move(key, *entry, target, key);
   context.notify(store::EventClass::generic, "move_from", key.bytes);
   target.notify(store::EventClass::generic, "move_to", key.bytes);

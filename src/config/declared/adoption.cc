@@ -10,7 +10,6 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/failure_domains.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
@@ -51,8 +50,8 @@ class Adopter {
     for (const topology::Member& member : map_.members) {
       if (!counts_for_adoption(member)) continue;
       std::optional<Declaration> declaration = topology::declaration_of(map_, member);
-      // A node may have died while it joined.
-      if (!declaration && (!adopted || member.state != topology::MemberState::down)) return {};
+      // A node may have died while it joined, or stay down after an upgrade with a full stop.
+      if (!declaration && member.state != topology::MemberState::down) return {};
       declarers_.push_back(
           {.member = &member, .values = std::move(declaration).value_or(Declaration())});
     }
@@ -64,16 +63,12 @@ class Adopter {
     }
     if (!adopted) return record_upgrade();
     adopted_ = *std::move(adopted);
-    const bool keeps_records = topology::supports(map_, topology::Feature::safe_healing);
-    if (keeps_records) {
-      std::vector<MapChange> changes = record_older_overrides(map_, adopted_);
-      if (!changes.empty()) return {.changes = std::move(changes)};
-    }
+    std::vector<MapChange> changes = record_older_overrides(map_, adopted_);
+    if (!changes.empty()) return {.changes = std::move(changes)};
     for (const Setting& declared : distinct_declarations(map_)) {
       Adoption adoption = adopt(declared);
       if (!adoption.changes.empty()) return adoption;
     }
-    if (!keeps_records) return {};
     std::optional<MapChange> change = forget_abandoned_values(map_, adopted_);
     if (!change) change = record_configured_users(map_, own_users_);
     return change ? Adoption{.changes = {*std::move(change)}} : Adoption();
@@ -245,7 +240,7 @@ class Adopter {
 
 Adoption next_adoption(const ClusterMap& map, std::span<const std::string> own_users) {
   const bool has_room = map.settings.size() + 3 <= topology::kSettingsMax;  // note, value, record
-  if (!has_room || !topology::supports(map, topology::Feature::declarations)) return {};
+  if (!has_room || !map.is_founded()) return {};
   return Adopter(map, own_users).decide();
 }
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/join_strings.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "config/declared/adoption.h"
 #include "config/declared/declaration.h"
@@ -64,9 +63,6 @@ class DifferenceFinder {
   [[nodiscard]] std::string_view awaited(const Setting& declared) const {
     const std::string_view obstacle = adoption_obstacle(map_, declared);
     if (!obstacle.empty()) return obstacle;
-    if (!topology::supports(map_, topology::Feature::declarations)) {
-      return "a member runs an older release";
-    }
     const bool is_own = declared_kind(*find_setting(declared.name)) == DeclaredKind::placement;
     return is_own ? "the leader is about to change it" : "the members don't agree yet";
   }

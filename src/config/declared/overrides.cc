@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "config/declared/declaration.h"
 #include "config/declared/password_rotation.h"
 #include "config/map_config.h"
@@ -21,8 +20,7 @@ using topology::Setting;
 std::optional<MapChange> record_override(const ClusterMap& map,
                                          std::span<const std::string> names) {
   const std::optional<Adopted> adopted = topology::adopted_in(map);
-  if (!adopted || !topology::supports(map, topology::Feature::safe_healing) ||
-      QUORIS_PLANTED("declared: a command records no declarations")) {
+  if (!adopted || QUORIS_PLANTED("declared: a command records no declarations")) {
     return std::nullopt;
   }
   const auto is_set = [names](std::string_view name) {

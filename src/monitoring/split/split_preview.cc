@@ -92,7 +92,7 @@ class SplitPreview::Run : public std::enable_shared_from_this<Run> {
       : node_(node),
         session_(session),
         query_(std::move(query)),
-        nodes_(node.shared_data->node_queries().serving_nodes(topology::Feature::key_groups)) {}
+        nodes_(node.shared_data->node_queries().serving_nodes()) {}
 
   void begin() { ask(PreviewQuery::Step::begin, kPreviewAnswerUs, &Run::wait); }
 

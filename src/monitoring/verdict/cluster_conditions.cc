@@ -171,7 +171,6 @@ void add_replication(MonitoringParts& node, const ClusterView& view, Verdict& ve
   for (const member::PeerProgress& progress : replication.peer_progress()) {
     const topology::Member* const peer = view.map().find(progress.node);
     if (peer == nullptr || !progress.is_linked) continue;
-    // This also covers members before 0.5.0, which report no conditions.
     if (progress.is_full && !node.storage.memory_limit().eviction_rule())
       verdict.add(memory_full_condition(node), {}, peer->name);
     if (progress.lag_us <= kReplicaLagMaxUs) continue;

@@ -5,7 +5,6 @@
 
 #include "base/units.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/losses.h"
 #include "cluster/topology/plan_costs.h"
 #include "monitoring/verdict/cache_losses.h"
@@ -35,7 +34,7 @@ void add_loss_conditions(const topology::ClusterMap& map, const SettingValues& v
   add_awaited_consent(map, verdict);
   const bool is_cache = tolerates_loss(values);
   if (!is_cache && map.find_setting(topology::kOnDataLossSetting) == nullptr &&
-      map.members.size() > 1 && supports(map, topology::Feature::safe_healing)) {
+      map.members.size() > 1) {
     verdict.add(Condition::loss_consent_off);
   }
   const topology::UnacknowledgedLosses losses = unacknowledged_losses(map);

@@ -176,10 +176,6 @@ void find_deaf_subscribers(MonitoringParts& node, RaisedConditions& found) {
 
 void find_follower_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
-  const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
-  if (!standby) return;
-  found.raise(Condition::follower_lacks_indexes,
-              fmt::format("the standby {} runs a release without search", standby->label()));
 }
 
 void find_source_faults(MonitoringParts& node, RaisedConditions& found) {

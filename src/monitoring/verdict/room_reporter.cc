@@ -49,8 +49,7 @@ void RoomReporter::tick(MonitoringParts& node) {
                       evicts_any_key(node.runtime.values().maxmemory_policy));
   const uint64_t now_ns = node.runtime.env().clock.monotonic_ns();
   if (now_ns < due_ns_ && measured_ == cluster->map().version) return;
-  if (!cluster->supports(topology::Feature::safe_healing) || !cluster->map().shares_data() ||
-      node.storage.is_loading()) {
+  if (!cluster->map().shares_data() || node.storage.is_loading()) {
     return cluster->report_room(std::nullopt);
   }
   due_ns_ = now_ns + tick_delay_us(node.runtime.env(), kUsPerSecond) * kNsPerUs;

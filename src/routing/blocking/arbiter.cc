@@ -243,7 +243,7 @@ bool PermitArbiter::awaits_offer(DbIndex database, std::string_view key, NodeNum
         entry != entries.end() && !entry->is_skipped() && front && entries[*front].node != node;
   };
   queues_.for_each_of_key({database, std::string(key)}, check);
-  return awaits && count == 1 && shared_.replication().supports(topology::Feature::wait_turns);
+  return awaits && count == 1;
 }
 
 void PermitArbiter::send_offers() {
@@ -260,10 +260,7 @@ void PermitArbiter::offer(const PermitQueue& queue, Entries& entries) {
                                         .subject = {},
                                         .text = encode_fields(PermitOffer{queue, first, last})});
   };
-  if (!shared_.is_led_here(keyspace) ||
-      !shared_.replication().supports(topology::Feature::wait_turns)) {
-    return;
-  }
+  if (!shared_.is_led_here(keyspace)) return;
   const size_t front =
       has_elements(keyspace, queue, 1) ? front_of(entries).value_or(SIZE_MAX) : SIZE_MAX;
   std::map<NodeNumber, Arrival> last_granted;

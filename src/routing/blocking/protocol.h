@@ -1,6 +1,5 @@
 // What nodes tell each other about the order of blocked clients. A *permit* lets a client take a
 // key's next element (docs/internals/notifications.md, "Permits").
-// All of it needs Feature::wait_turns.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +17,7 @@ namespace quoris::server {
 using Arrival = uint64_t;
 
 inline constexpr Arrival kNoArrival = 0;
-// The arrival of a client that blocked while a member had an older release.
+// The arrival of a poll, or of a client that blocked without asking for a permit.
 inline constexpr Arrival kEarliestArrival = 1;
 
 // Names the clients, on all nodes, that compete for the same elements.

@@ -29,7 +29,7 @@ std::string RemoteWaits::encode(const Session& session, std::optional<WaitKeyVie
   content.number(key ? raw(key->type) + uint64_t{1} : 0);
   if (key) content.word(key->name);
   content.words(words);
-  if (permit && reporter_.is_supported()) {
+  if (permit) {
     content.number(1);
     content.word(encode_fields(*permit));
   }
@@ -308,8 +308,7 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
     keys.clear();
   // The next permit may be another node's. A poll finds that out more cheaply than a retry.
   const bool polls = keys.size() == 1 && !waiter.has_next_permit &&
-                     queue.type != store::Type::stream && !serves_in_place() &&
-                     reporter_.is_supported();
+                     queue.type != store::Type::stream && !serves_in_place();
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   if (polls) {
     const WaitKeyView key{queue.database, keys.front(), queue.type};

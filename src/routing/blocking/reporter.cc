@@ -21,10 +21,6 @@ constexpr size_t kDeferredPerQueueMax = 16;
 
 }  // namespace
 
-bool PermitReporter::is_supported() const {
-  return shared_.replication().supports(topology::Feature::wait_turns);
-}
-
 std::vector<PermitReporter::Candidate> PermitReporter::waiters_of(const PermitQueue& queue,
                                                                   uint64_t after) const {
   constexpr size_t kMax = PermitReport::kWaitersMax;
@@ -151,7 +147,7 @@ void PermitReporter::send_reports() {
   const auto& partitions = runtime_.cluster()->map().partitions;
   for (const PermitQueue& queue : std::exchange(unreported_, {})) {
     const size_t partition = raw(runtime_.database_of(queue.key));
-    if (!is_supported() || partition >= partitions.size()) continue;
+    if (partition >= partitions.size()) continue;
     const PermitReport report = report_of(queue, waiters_of(queue));
     // The primary forgets this node, so the next client that waits across partitions must poll.
     if (report.first == kNoArrival) waits_.unwatch({queue.database, queue.key, queue.type});

@@ -37,8 +37,6 @@ class PermitReporter {
   PermitReporter(Runtime& runtime, Connections& connections, SharedData& shared, RemoteWaits& waits)
       : runtime_(runtime), connections_(connections), shared_(shared), waits_(waits) {}
 
-  [[nodiscard]] bool is_supported() const;
-
   // --- requests ---------------------------------------------------------------------------------
   // The attempt counts as unanswered until end_attempt().
   [[nodiscard]] PermitRequest begin_attempt(PartitionIndex partition, uint64_t ticket);

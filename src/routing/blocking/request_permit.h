@@ -1,5 +1,5 @@
 // RequestPermit: asks and informs the PermitArbiter, before and after one blocking request runs.
-// A request without a PermitRequest, as older releases send it, is never held back.
+// A request without a PermitRequest is never held back.
 #pragma once
 
 #include <optional>

@@ -102,10 +102,7 @@ bool Bundles::is_suitable(const Session& session, PartitionIndex partition) cons
          parts_.runtime.client_mode(session.port) != ClusterClientMode::slots &&
          !parts_.storage.outbox().is_open() && !parts_.shared.tracer().is_between() &&
          (!replication.requests().is_primary(partition) ||
-          (parts_.storage.outbox().text() != nullptr && !is_sharded())) &&
-         (replication.supports(is_sharded() ? topology::Feature::slot_bundles
-                                            : topology::Feature::bundles) ||
-          QUORIS_PLANTED("bundles: an older release gets a bundle"));
+          (parts_.storage.outbox().text() != nullptr && !is_sharded()));
 }
 
 bool Bundles::is_suitable(const command::Command& command) const {
@@ -127,14 +124,12 @@ bool Bundles::has_suitable_successor(Session& session, Slot slot) const {
 }
 
 // Only the primary of the only partition serves blocked clients between requests. It returns a
-// bundle that would overtake one, unless it runs an older release.
+// bundle that would overtake one.
 bool Bundles::ends_bundle(const Session& session, const command::Command& command) const {
   if (!may_unblock(command) || is_sharded()) return false;
   member::Replication& replication = parts_.shared.replication();
   return session.next_command() < session.inner_pushes_from ||
-         replication.requests().is_primary(PartitionIndex{0}) ||
-         (!replication.supports(topology::Feature::slot_bundles) &&
-          !QUORIS_PLANTED("bundles: an older release gets a bundle"));
+         replication.requests().is_primary(PartitionIndex{0});
 }
 
 // A bundle that had to wait as a whole would delay its writes of a lower rank, and so all later
@@ -251,7 +246,7 @@ void Bundles::on_ended(Sent& bundle, member::Outcome outcome, std::string&& answ
   const uint32_t commands = bundle.size();
   if (outcome != member::Outcome::done || !member::is_bundle_answer(answer)) [[unlikely]] {
     QUORIS_REACHED("server: a bundle fails");
-    // Any other answer comes from a primary that was downgraded meanwhile, and has run nothing.
+    // Any other answer comes from a primary that could not read the bundle, and has run nothing.
     if (outcome == member::Outcome::done) outcome = member::Outcome::refused;
     for (size_t i = 0; i < commands; ++i) {
       const size_t own = QUORIS_PLANTED("bundles: all commands fail like the first") ? 0 : i;

@@ -22,14 +22,6 @@ DbIndex filled_database(const Notification& notification) {
   return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
 }
 
-// In a cluster with a member of 0.5.0, one without a subject stands for a `disk_query`.
-void on_disk_notification(Storage& storage, ClusterObserver& observer,
-                          const Notification& notification) {
-  if (!notification.subject.empty()) return storage.durability().space().receive(notification);
-  observer.on_cluster_wide(
-      {.kind = Notification::Kind::disk_query, .subject = {}, .text = notification.text});
-}
-
 void answer_kill_reruns(Runtime& runtime, SharedData& shared, const Notification& question) {
   shared.node_queries().answer(question,
                                encode_fields(runtime.cluster()->number()) +
@@ -85,7 +77,7 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::split_preview:
       return observer.on_cluster_wide(notification);
     case Notification::Kind::disk_level:
-      return on_disk_notification(storage, observer, notification);
+      return storage.durability().space().receive(notification);
     case Notification::Kind::fsync:
       return answer_fsync(runtime, storage, shared, notification);
     case Notification::Kind::kill_reruns:

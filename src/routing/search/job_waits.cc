@@ -14,10 +14,7 @@ uint64_t JobWaits::open() { return waits_.emplace(++last_token_, Wait()).first->
 void JobWaits::close(uint64_t token) {
   const auto wait = waits_.extract(token);
   member::Replication& replication = *runtime_.replication();
-  if (wait.empty() || !replication.supports(topology::Feature::query_jobs) ||
-      QUORIS_PLANTED("search: an abandoned job runs on")) {
-    return;
-  }
+  if (wait.empty() || QUORIS_PLANTED("search: an abandoned job runs on")) return;
   const SearchJobName name{
       .sender = runtime_.cluster()->number(), .boot = runtime_.cluster()->boot(), .token = token};
   for (const NodeNumber node : wait.mapped().running) {

@@ -60,13 +60,11 @@ SearchPartAnswer PartServer::answer(const SearchJobName& name, Partitions partit
   job.ends_at_conflict = request.sequencer_pause_us != 0;
   if (!job.has_ended()) run_slice(job);
   if (job.answer.state == SearchPartState::done) encode_results(job);
-  if (!request.job) job.answer.pauses.reset();
   if (!job.has_ended() && jobs_.size() > kParkedJobsMax)
     job.answer.state = SearchPartState::crowded;
   if (job.has_ended()) return std::move(jobs_.extract(name).mapped().answer);
   job.asked_ns = node_.runtime.env().clock.monotonic_ns();
-  if (is_new && request.job && !QUORIS_PLANTED("search: each slice needs a request"))
-    schedule(name);
+  if (is_new && !QUORIS_PLANTED("search: each slice needs a request")) schedule(name);
   return std::exchange(job.answer, {.state = job.answer.state});
 }
 
@@ -100,7 +98,7 @@ std::optional<SearchPartAnswer> PartServer::begin(const SearchJobName& name, Par
   // A batch that is prepared later was neither known nor acknowledged when the query began.
   bool is_prepared = request.queries.empty() && batches_.is_prepared(nullptr, partitions);
   Job job{.part = PartJob(node_, partitions, {})};
-  const SearchJobOptions options = request.job.value_or(SearchJobOptions());
+  const SearchJobOptions& options = request.job;
   for (const SearchPartQuery& query : request.queries) {
     auto schema = query.words.size() < 2 ? nullptr : catalog->find(query.words[1]);
     if (schema == nullptr) return failed_part(command::errors::kNotKnownThere);
@@ -115,7 +113,6 @@ std::optional<SearchPartAnswer> PartServer::begin(const SearchJobName& name, Par
     }
     job.part.add(*parsed, {.statistics = std::move(statistics),
                            .only_statistics = request.wants_statistics,
-                           .may_fold = request.job.has_value(),
                            .only_references = options.only_references,
                            .page = std::string(options.page)});
   }
@@ -153,7 +150,6 @@ void PartServer::resume(const SearchJobName& name) {
     jobs_.erase(found);
   }
   member::Replication& replication = *node_.runtime.replication();
-  if (!replication.supports(topology::Feature::query_jobs)) return;
   replication.notify(name.sender, {.kind = member::Notification::Kind::search_job,
                                    .subject = kSearchJobEnded,
                                    .text = encode_fields(name)});

@@ -33,8 +33,6 @@ struct SearchJobName {
       kFields{};
 };
 
-// Follows a request's fields, and needs Feature::query_jobs. Without it, a job folds no rows, and
-// runs only one slice for each request, which is how 0.5.0 measures its length.
 struct SearchJobOptions {
   // The two rounds of a search::DeepPage.
   bool only_references = false;
@@ -61,13 +59,13 @@ struct SearchPartRequest {
   bool wants_statistics = false;  // instead of partial answers
   // Several queries run at one moment. With none, the request only confirms the catalog.
   std::vector<SearchPartQuery> queries{};
-  std::optional<SearchJobOptions> job{};
+  SearchJobOptions job{};
 
-  static constexpr FieldList<&SearchPartRequest::boot, &SearchPartRequest::token,
-                             &SearchPartRequest::partition_count, &SearchPartRequest::catalog,
-                             &SearchPartRequest::known_batch,
-                             &SearchPartRequest::sequencer_pause_us,
-                             &SearchPartRequest::wants_statistics, &SearchPartRequest::queries>
+  static constexpr FieldList<
+      &SearchPartRequest::boot, &SearchPartRequest::token, &SearchPartRequest::partition_count,
+      &SearchPartRequest::catalog, &SearchPartRequest::known_batch,
+      &SearchPartRequest::sequencer_pause_us, &SearchPartRequest::wants_statistics,
+      &SearchPartRequest::queries, &SearchPartRequest::job>
       kFields{};
 };
 
@@ -99,7 +97,7 @@ struct SearchPartAnswer {
   member::BatchId newest_committed{0};
   uint64_t spent_ns = 0;
   std::vector<SearchPartResult> results{};  // one per query, if the state is `done`
-  // How often the job has paused since the last answer. Follows the fields, for SearchJobOptions.
+  // How often the job has paused since the last answer. If set, it follows the fields.
   std::optional<uint32_t> pauses{};
 
   static constexpr FieldList<&SearchPartAnswer::state, &SearchPartAnswer::detail,
@@ -108,27 +106,22 @@ struct SearchPartAnswer {
       kFields{};
 };
 
-// Both handle a message with a trailing field, which 0.5.0 neither sends nor accepts.
-template <class Message, class Trailer>
-[[nodiscard]] std::string encode_with_trailer(const Message& message,
-                                              std::optional<Trailer> Message::*trailer) {
+[[nodiscard]] inline std::string encode_search_answer(const SearchPartAnswer& answer) {
   std::string bytes;
-  bytes.reserve(fields_size_max(message) + fields_size_max(message.*trailer));
-  append_fields(bytes, message);
-  if (message.*trailer) append_fields(bytes, *(message.*trailer));
+  bytes.reserve(fields_size_max(answer) + fields_size_max(answer.pauses));
+  append_fields(bytes, answer);
+  if (answer.pauses) append_fields(bytes, *answer.pauses);
   return bytes;
 }
 
-template <class Message, class Trailer>
-[[nodiscard]] std::optional<Message> decode_with_trailer(std::string_view bytes,
-                                                         std::optional<Trailer> Message::*trailer) {
+[[nodiscard]] inline std::optional<SearchPartAnswer> decode_search_answer(std::string_view bytes) {
   FieldReader reader(bytes);
-  Message message;
-  if (!reader.get(message) || (!reader.at_end() && !reader.get((message.*trailer).emplace())) ||
+  SearchPartAnswer answer;
+  if (!reader.get(answer) || (!reader.at_end() && !reader.get(answer.pauses.emplace())) ||
       !reader.at_end()) {
     return std::nullopt;
   }
-  return message;
+  return answer;
 }
 
 // A primary that defers requests keeps their order by the client's address. The request names no
@@ -136,7 +129,7 @@ template <class Message, class Trailer>
 [[nodiscard]] inline std::string encode_search_part(const SearchPartRequest& part,
                                                     std::string_view client_address = {}) {
   RemoteRequestWriter request(RemoteRequestKind::search_part, ForwardedCaller(client_address, ""));
-  request.word(encode_with_trailer(part, &SearchPartRequest::job));
+  request.word(encode_fields(part));
   return request.take();
 }
 

@@ -214,8 +214,7 @@ void SearchRun::start_over() {
   parse();
   const auto is_ranked = [](const Query& query) { return query.request.needs_statistics; };
   part_.partition_count = node_.runtime.partitions();
-  part_.job.reset();
-  if (node_.shared.replication().supports(topology::Feature::query_jobs)) part_.job.emplace();
+  part_.job = {};
   const bool sums = part_.partition_count > 1 && std::ranges::any_of(queries_, is_ranked);
   begin_stage(sums ? Stage::statistics : Stage::parts);
 }
@@ -247,9 +246,9 @@ void SearchRun::begin_stage(Stage stage) {
   }
   if (stage == Stage::page) {
     part_.job = SearchJobOptions{.page = page_->references()};
-  } else if (part_.job && stage == Stage::parts && queries_.size() == 1 && !asked_.empty()) {
-    part_.job->only_references = part_.partition_count > 1 && page_conflicts_ < kPageConflictsMax &&
-                                 search::is_deep_page(queries_.front().request);
+  } else if (stage == Stage::parts && queries_.size() == 1 && !asked_.empty()) {
+    part_.job.only_references = part_.partition_count > 1 && page_conflicts_ < kPageConflictsMax &&
+                                search::is_deep_page(queries_.front().request);
   }
   pending_.resize(asked_.empty() ? 1 : part_.partition_count);
   for (size_t i = 0; i < pending_.size(); ++i) pending_[i] = static_cast<PartitionIndex>(i);
@@ -262,10 +261,7 @@ Step SearchRun::send(const PlanContext& context) {
     if (is_overdue()) return fail(context, {}, std::string(command::errors::kNoPrimary));
     return step::Pause{member::timing().retry_delay_us};
   }
-  if (part_.partition_count != node_.runtime.partitions() ||
-      (part_.job && !node_.shared.replication().supports(topology::Feature::query_jobs))) {
-    start_over();
-  }
+  if (part_.partition_count != node_.runtime.partitions()) start_over();
   waits_.begin_round(part_.token);
   std::ranges::sort(pending_);
   const bool asks_sequencers_node = std::ranges::binary_search(pending_, PartitionIndex{0});
@@ -354,7 +350,7 @@ Step SearchRun::end_stage(const PlanContext& context) {
     return send(context);
   }
   Query& query = queries_.front();
-  if (query.error.empty() && stage_ == Stage::parts && part_.job && part_.job->only_references) {
+  if (query.error.empty() && stage_ == Stage::parts && part_.job.only_references) {
     page_ = std::make_unique<search::DeepPage>(query.request, std::exchange(query.partials, {}),
                                                &node_.storage.indexing().engine().query_memory());
     stage_ = Stage::selecting;
@@ -420,7 +416,7 @@ bool SearchRun::judge(const PlanContext& context, NodeNumber primary, const Resp
     pause(member::timing().retry_delay_us);
     return false;
   }
-  const auto answer = decode_with_trailer(response.reply, &SearchPartAnswer::pauses);
+  const auto answer = decode_search_answer(response.reply);
   if (!answer ||
       (answer->state == SearchPartState::done && answer->results.size() != asked_.size())) {
     verdict.error = search_error_reply(command::errors::kNotKnownThere);
@@ -435,11 +431,10 @@ bool SearchRun::judge(const PlanContext& context, NodeNumber primary, const Resp
       return true;
     case SearchPartState::building:
       if (is_overdue()) verdict.error = search_error_reply(search::engine_errors::kBuilding);
-      if (!part_.job) pause(kSearchPollUs);
       [[fallthrough]];
     case SearchPartState::running:
       verdict.is_working = true;
-      if (part_.job) waits_.note_running(part_.token, primary);
+      waits_.note_running(part_.token, primary);
       break;
     case SearchPartState::crowded:
       pause(member::timing().retry_delay_us);

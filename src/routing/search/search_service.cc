@@ -78,8 +78,7 @@ void SearchService::start_query(Session& session, const command::Command& comman
 }
 
 bool SearchService::may_start_queue(Session& session) const {
-  bool may_start = !session.is_watching() && !session.policy.has_fixed_routes &&
-                   node_.shared.replication().supports(topology::Feature::search);
+  bool may_start = !session.is_watching() && !session.policy.has_fixed_routes;
   // The user's rules may have changed since the commands were queued.
   session.transaction()->for_each([&](const command::Command& command, auto arguments) {
     may_start = may_start && (session.bound_by == nullptr ||
@@ -97,9 +96,8 @@ void SearchService::start_queue(Session& session) {
 
 void SearchService::serve(NodeNumber origin, std::span<const PartitionIndex> partitions,
                           std::string_view request, std::string& reply) {
-  if (const auto part = decode_with_trailer(request, &SearchPartRequest::job)) {
-    reply = encode_with_trailer(state_->server.serve(origin, partitions, *part),
-                                &SearchPartAnswer::pauses);
+  if (const auto part = decode_fields<SearchPartRequest>(request)) {
+    reply = encode_search_answer(state_->server.serve(origin, partitions, *part));
   }
 }
 

@@ -208,9 +208,6 @@ void handle_ft_create(command::DataContext& context, IfDone if_done) {
   Result<Schema> parsed = parse_create(context.arguments());
   if (!parsed) return context.reply().error(parsed.error().message);
   if (!require_valid_fields(context, if_done, *parsed, 0)) return;
-  if (context.settings().allows_indexes && !context.settings().allows_indexes()) {
-    return context.reply().error(schema_errors::kOlderMembers);
-  }
   const auto schema = std::make_shared<const Schema>(std::move(*parsed));
   // A name hides an equal alias, which redirects the queries of that alias.
   const auto hidden = catalog.find(schema->name);

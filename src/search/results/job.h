@@ -38,7 +38,7 @@ struct JobOptions {
   bool only_statistics = false;
   // No other part will be merged, so the documents before a deep page need not be copied.
   bool is_only_part = false;
-  bool may_fold = true;  // false if a node of 0.5.0 may merge the answer
+  bool may_fold = true;  // tests compare folded answers with unfolded ones
   // The two rounds of a DeepPage.
   bool only_references = false;
   std::string page{};

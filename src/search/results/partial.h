@@ -57,7 +57,7 @@ struct Partial {
   std::string failed_key{};
   std::string failure{};
   // Blocks of records (aggregate/records.h), in any order. The merge validates them as it reads.
-  // For FT.INFO each is an encoded FieldFailures, which 0.5.0 neither sends nor reads.
+  // For FT.INFO each is an encoded FieldFailures.
   std::vector<std::string> blocks{};
 
   [[nodiscard]] size_t memory() const;

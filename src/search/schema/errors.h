@@ -20,8 +20,6 @@ inline constexpr std::string_view kUnknownAliasTarget =
 inline constexpr std::string_view kAliasExists = "Alias already exists";
 inline constexpr std::string_view kUnknownAlias = "Alias does not exist";
 inline constexpr std::string_view kOtherDatabase = "Cannot create index on db != 0";
-inline constexpr std::string_view kOlderMembers =
-    "ERR indexes need release 0.5.0 or later on every node of the cluster";
 inline constexpr std::string_view kNeedsAllPartitions =
     "ERR this change of an index can't run within one partition; send it as a command of its own";
 inline constexpr std::string_view kDamagedCatalog = "the definitions of indexes are damaged";

@@ -124,7 +124,7 @@ class DefinitionParser {
   void index_option() {
     refuse({"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "ASYNC",
             "INDEXALL"});
-    // These only save RediSearch memory or time. They aren't stored, so 0.5.0 reads the definition.
+    // These only save RediSearch memory or time. They aren't stored.
     for (const std::string_view ignored :
          {"SKIPINITIALSCAN", "MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS"}) {
       if (accept(ignored)) return;

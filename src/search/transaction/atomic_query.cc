@@ -37,7 +37,6 @@ Status AtomicQuery::add(const store::Entry& entry) {
 
 Result<JobOptions> AtomicQuery::job_options() {
   JobOptions options{.only_statistics = query_.wanted == NodeQuery::Wanted::statistics,
-                     .may_fold = may_fold_,
                      .memory = &engine_.query_memory(),
                      .breather = this};
   if (!query_.statistics) return options;

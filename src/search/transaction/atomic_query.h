@@ -43,9 +43,6 @@ class AtomicQuery final : private Breather {
   // The references outlive this object. The request needs no plan if keys are wanted.
   AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath);
 
-  // See JobOptions::may_fold.
-  void forbid_folding() { may_fold_ = false; }
-
   // Adds a key, if the schema covers it, to a temporary index.
   [[nodiscard]] Status add(const store::Entry& entry);
 
@@ -70,7 +67,6 @@ class AtomicQuery final : private Breather {
   MemoryCharge added_memory_;
   std::unique_ptr<Index> added_;
   AtomicLoop loop_;
-  bool may_fold_ = true;
 };
 
 }  // namespace quoris::search

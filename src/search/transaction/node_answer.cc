@@ -68,8 +68,8 @@ Result<Request> request_of_node_query(const NodeQuery& query) {
 }  // namespace
 
 std::string answer_node_query(Engine& engine, store::Store& store,
-                              std::span<const PartitionIndex> partitions, std::string_view encoded,
-                              bool may_fold) {
+                              std::span<const PartitionIndex> partitions,
+                              std::string_view encoded) {
   // Many small queries must also make this node count as busy, or their step would time out.
   store.breath().breathe();
   const NodeQuery query = decode_fields<NodeQuery>(encoded).value_or(NodeQuery());
@@ -77,7 +77,6 @@ std::string answer_node_query(Engine& engine, store::Store& store,
   if (!request) return encode_fields(NodeAnswer{.error = request.error().message});
   NodeAnswer answer;
   AtomicQuery atomic(engine, query, *request, store.breath());
-  if (!may_fold) atomic.forbid_folding();
   const Status done = run_node_query(atomic, store, partitions,
                                      scope_of_node_query(store, partitions, query), answer.items);
   if (!done) answer = {.error = done.error().message};

@@ -18,6 +18,6 @@ class Engine;
 // Returns an encoded NodeAnswer for an encoded NodeQuery. Changes no key, not even an expired one.
 [[nodiscard]] std::string answer_node_query(Engine& engine, store::Store& store,
                                             std::span<const PartitionIndex> partitions,
-                                            std::string_view encoded, bool may_fold);
+                                            std::string_view encoded);
 
 }  // namespace quoris::search

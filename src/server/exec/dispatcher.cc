@@ -564,7 +564,7 @@ void Dispatcher::reject(Session& session, const command::Command* command, resp:
 
 void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& reply,
                         std::string_view error) {
-  if (command != nullptr) reporter_.report_rejected(command->stats_index);
+  if (command != nullptr) reporter_.report_rejected(command->index);
   if (command != nullptr && is_exec(*command)) {
     constexpr std::string_view kCode = "ERR ";
     if (error.starts_with(kCode)) error.remove_prefix(kCode.size());
@@ -629,7 +629,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
 
   const bool has_failed = reply.errors() != errors_before && !caller.is_part;
   reporter_.report_call(
-      {command.stats_index, has_failed, caller.is_counted_elsewhere, caller.is_unfinished, took});
+      {command.index, has_failed, caller.is_counted_elsewhere, caller.is_unfinished, took});
   if (has_failed) reporter_.report_error(reply.last_error_code());
   if (session != nullptr) {
     ++session->commands_executed;
@@ -758,7 +758,7 @@ std::span<const std::string_view> Dispatcher::redacted(
     const Caller& caller, const command::Command& command,
     std::span<const std::string_view> arguments, uint64_t nanoseconds, size_t reply_bytes) {
   const SettingValues& values = runtime_.values();
-  reporter_.report_latency(command.stats_index, nanoseconds);
+  reporter_.report_latency(command.index, nanoseconds);
   const FinishedCommand finished = {
       .arguments = arguments, .microseconds = nanoseconds / kNsPerUs, .reply_bytes = reply_bytes};
   if (!CommandLogs::may_reach_threshold(values, finished)) [[likely]]

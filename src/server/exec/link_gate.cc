@@ -60,11 +60,11 @@ bool advance_link_marker(LinkMarker& marker, const LinkMarker& next) {
 }
 
 // The holder may die before it has stored a failure, and the next one would skip the request.
-void mark_link_failure(Runtime& runtime, LinkOutcome outcome, LinkMarker& marker) {
+void mark_link_failure(LinkOutcome outcome, LinkMarker& marker) {
   if (outcome != LinkOutcome::failed ||
       QUORIS_PLANTED("roles: only the holder learns of a failed command"))
     return;
-  marker.has_failure = runtime.cluster()->supports(topology::Feature::safe_healing);
+  marker.has_failure = true;
 }
 
 LinkAnswer::Verdict link_verdict(uint64_t generation, const LinkMarker& marker,
@@ -153,7 +153,7 @@ LinkAnswer admit_link_request(Runtime& runtime, Storage& storage, DbIndex partit
   const bool has_run = outcome != LinkOutcome::refused;
   const bool is_applied = has_run || answer.verdict == LinkAnswer::Verdict::duplicate;
   if (is_applied && advance_link_marker(answer.marker, stamp.marker)) {
-    mark_link_failure(runtime, outcome, answer.marker);
+    mark_link_failure(outcome, answer.marker);
     write_link_marker(runtime, storage, partition, answer.marker);
   }
   storage.outbox().end();
@@ -183,7 +183,7 @@ LinkTransactionAnswer admit_link_transaction(Runtime& runtime, Storage& storage,
     LinkMarker& marker = found[i].marker;
     if (has_run && advance_link_marker(marker, {.position = stamp.position})) {
       const PartitionIndex partition = stamp.chains[i].partition;
-      mark_link_failure(runtime, outcome, marker);
+      mark_link_failure(outcome, marker);
       states[partition] = store::encode_marked(found[i]);
       // The primary applies the marker when the batch commits.
       const std::string value = store::encode_marked(marker);

@@ -272,7 +272,7 @@ bool TransactionGuard::admit(const command::Command& command, resp::ReplyWriter&
   if (!is_data_write(command)) return true;
   reply.error(kNoMemoryForCommand);
   CommandReporter& reporter = parts_.exec.dispatcher().reporter();
-  reporter.report_rejected(command.stats_index);
+  reporter.report_rejected(command.index);
   reporter.report_error(reply.last_error_code());
   return false;
 }

@@ -19,15 +19,15 @@ constexpr SettingRow kHealingSettingRows[] = {
          Integer{.field = &V::heal_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
      .help = "Seconds that a member may be down or unfit before its replicas move to other nodes. "
              "0: only "
-             "when a new node joins. A cluster created before 0.5.0 starts with 0."},
+             "when a new node joins. A cluster that predates this setting has 0."},
     {.name = "forget-after",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind =
          Integer{.field = &V::forget_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
      .help = "Seconds that a dead member stays listed after its replicas have moved. Writes at ANY "
-             "or ONE that only it holds are then lost. 0: it stays. A cluster created before 0.5.0 "
-             "starts with 0."},
+             "or ONE that only it holds are then lost. 0: it stays. A cluster that predates this "
+             "setting has 0."},
     {.name = "on-data-loss",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

@@ -18,7 +18,7 @@ struct JournalRequest {
   // Only append new values.
   enum class Action : uint8_t {
     // Returns a note in `bytes`: the missing data if `generation` is set, and otherwise the
-    // unportable commands if `bytes_max` is set. Release 0.4.0 returns none.
+    // unportable commands if `bytes_max` is set.
     status = 1,
     // Returns up to `bytes_max` bytes from `offset` on, which may end inside a command. They belong
     // to the answer's id, which may be a successor of `id`.
@@ -39,8 +39,7 @@ struct JournalRequest {
     // Ends following: takes a new id, keeps the current one as a former id, and renders writes.
     // Does nothing unless the journal is following. REQUIRES: all of its bytes are applied.
     promote = 8,
-    // Stores `bytes` as the note of missing data. Release 0.4.0 answers this action and the next
-    // with `mismatch`.
+    // Stores `bytes` as the note of missing data.
     note_missing = 9,
     // Records that the follower at address `bytes` has loaded a snapshot at `id` and `offset`.
     note_full_sync = 10,

@@ -40,8 +40,7 @@ void ReplicaDisks::announce(DiskLevel own) {
                                       .subject = std::to_string(raw(self)),
                                       .text = std::to_string(static_cast<int>(own))};
     for (const topology::Member& peer : runtime_.cluster()->map().members) {
-      if (peer.number == self || !supports(peer, topology::Feature::disk_levels)) continue;
-      runtime_.replication()->notify(peer.number, report);
+      if (peer.number != self) runtime_.replication()->notify(peer.number, report);
     }
   }
   update();

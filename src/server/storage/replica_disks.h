@@ -2,7 +2,7 @@
 //
 // A member without room notifies all others at once, because gossip is slower than a fast writer,
 // and repeats that every second. A report lapses, so a lost notification does no lasting harm.
-// Nothing is sent or computed while all disks have room. Releases before 0.5.0 report nothing.
+// Nothing is sent or computed while all disks have room.
 #pragma once
 
 #include <cstdint>

@@ -43,12 +43,9 @@ bool lacks_memory_at(Runtime& runtime, Storage& storage, NodeNumber node, uint64
 
 }  // namespace
 
-bool ReplicaMemory::has_limit() const {
-  return runtime_.values().memory_limit != 0 &&
-         runtime_.cluster()->supports(topology::Feature::client_limits);
-}
+bool ReplicaMemory::has_limit() const { return runtime_.values().memory_limit != 0; }
 
-// Older releases have stored data beyond the limit, and that data must not lose its replicas.
+// Stored data may exceed the limit, and that data must not lose its replicas.
 bool ReplicaMemory::may_exceed_limit_for(NodeNumber sender) const {
   if (!has_limit()) return true;
   const std::optional<member::NodeLoad> load = runtime_.cluster()->details(sender).load;
@@ -106,10 +103,7 @@ member::NodeLoad own_load(Runtime& runtime, Storage& storage) {
   member::NodeLoad load{.memory = storage.counted_memory(),
                         .maxmemory = values.maxmemory,
                         .ops_per_s = runtime.stats().request_rate.per_second()};
-  if (values.memory_limit == 0 || runtime.cluster() == nullptr ||
-      !runtime.cluster()->supports(topology::Feature::client_limits)) {
-    return load;
-  }
+  if (values.memory_limit == 0 || runtime.cluster() == nullptr) return load;
   // These leave out fragmentation, so that equal nodes report equal limits.
   const HeapLimits limits = heap_limits(values);
   load.default_limit = values.maxmemory == 0 ? limits.data : 0;

@@ -67,13 +67,10 @@ void connect_store(store::Store& store, Runtime& runtime) {
   store.breath() = Breath(&runtime.edge());
   store.set_swap_gate(
       [&runtime](DbIndex db, size_t bytes) { return allows_swap_record(runtime, db, bytes); });
-  store.set_rename_gate([&runtime](DbIndex db, store::MutationKind kind) {
+  store.set_rename_gate([&runtime](DbIndex db) {
     if (runtime.cluster() == nullptr) return true;
     // The sequencer's workspace is excluded, because its keys belong to different partitions.
-    if (runtime.replication() == nullptr || !runtime.layout().holds_keys(db)) return false;
-    return kind == store::MutationKind::rename ||
-           runtime.cluster()->supports(topology::Feature::key_moves) ||
-           QUORIS_PLANTED("upgrade: an older member gets move_key mutations");
+    return runtime.replication() != nullptr && runtime.layout().holds_keys(db);
   });
 }
 
@@ -129,9 +126,6 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
-  data_settings_.allows_indexes = [&runtime] {
-    return runtime.cluster() == nullptr || runtime.cluster()->supports(topology::Feature::search);
-  };
 }
 
 Storage::~Storage() = default;

@@ -55,13 +55,14 @@ class ControlNode final : private TurnHandler, private LogSink {
     config.partitions = 1;
     config.seeds = seeds_;
     config.bootstraps_with_seeds = true;
+    rng_.secret_bytes(std::as_writable_bytes(std::span(&config.token, 1)));
     auto opened = member::Member::open(
         {.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
          .transport = world_.network().transport(host_),
          .log = log_,
          .directory = Machine::kDirectory,
          .identity = directory_->identity().node_id,
-         .program = "0.4.0",
+         .program = std::string(topology::kThisRelease),
          .on_fatal = [](const std::string& /*why*/) {}},
         control::Options(), config);
     if (!opened) return opened.error();

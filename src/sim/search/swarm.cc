@@ -151,7 +151,7 @@ void Swarm::draw_racks() {
 // A named scenario is upgraded only on request, and a run without faults has no restarts.
 void Swarm::draw_upgrade() {
   constexpr uint64_t kUpgradePermille = 200;
-  if (options_.split != SplitMode::no || options_.has_key_groups) return;
+  if (options_.split != SplitMode::no) return;
   if (!is_open("upgrade-from") || !is_open("scenario") || options_.fault_kinds.empty()) return;
   const auto allows_it = [](const std::string& name) {
     return find_scenario(name)->allows_upgrade;
@@ -159,9 +159,7 @@ void Swarm::draw_upgrade() {
   SimRng draws = rng("upgrade");
   if (!draws.chance(kUpgradePermille) || !std::ranges::all_of(options_.scenarios, allows_it))
     return;
-  std::vector<const Release*> urn;
-  for (const Release& release : older_releases()) urn.insert(urn.end(), release.weight, &release);
-  options_.upgrade_from = urn[draws.below(urn.size())];
+  options_.upgrade_from = &previous_release();
 }
 
 // As for a real cluster, an explicit number of partitions fixes the layout.
@@ -237,9 +235,8 @@ void Swarm::draw_key_groups() {
   // A search that names a scenario or a size has groups only on request.
   if (options_.is_search && is_open("key-groups") && is_open("scenario") && is_open("nodes") &&
       is_open("partitions")) {
-    options_.has_key_groups = is_drawn && options_.partitions > 1 &&
-                              options_.upgrade_from == nullptr &&
-                              options_.split != SplitMode::never;
+    options_.has_key_groups =
+        is_drawn && options_.partitions > 1 && options_.split != SplitMode::never;
   }
   for (const std::string& name : options_.scenarios) {
     if (!find_scenario(name)->allows_key_groups) options_.has_key_groups = false;

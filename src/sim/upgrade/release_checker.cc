@@ -6,7 +6,6 @@
 #include <concepts>
 #include <variant>
 
-#include "base/fault_point.h"
 #include "cluster/member/messages.h"
 #include "cluster/topology/map_change.h"
 #include "routing/remote_request.h"
@@ -62,7 +61,6 @@ void ReleaseChecker::on_batch(Machine& machine, std::span<const store::Mutation>
 }
 
 void ReleaseChecker::on_turn(Machine& machine) {
-  if (machine.older_release() != nullptr) once_older_.insert(machine.index());
   check(machine, WireFamily::data_format, raw(machine.node()->storage().store().format()));
   check_raft_log(machine);
 }
@@ -87,17 +85,10 @@ void ReleaseChecker::check_received(WireFamily family, uint64_t ordinal) {
 }
 
 void ReleaseChecker::check(const Machine& machine, WireFamily family, uint64_t ordinal) {
-  const bool is_older = machine.older_release() != nullptr;
-  if (!is_older && !once_older_.contains(machine.index())) return;
-  if (knows(*upgrade_.from(), family, ordinal)) return;
+  if (machine.older_release() == nullptr || upgrade_.from()->knows(family, ordinal)) return;
   if (!reported_.emplace(machine.index(), family, ordinal).second) return;
-  if (is_older) {
-    return complain(fmt::format("{} us: {} gets {} {}, which its release {} does not know",
-                                world().now_us(), machine.name(), name_of(family), ordinal,
-                                upgrade_.from()->name));
-  }
-  const WireRange* const range = find_wire_range(family, ordinal);
-  if (range != nullptr && !range->mark.empty()) QUORIS_REACHED(range->mark);
+  complain(fmt::format("{} us: {} gets {} {}, which its release {} does not know", world().now_us(),
+                       machine.name(), name_of(family), ordinal, upgrade_.from()->name));
 }
 
 void ReleaseChecker::on_rest() {

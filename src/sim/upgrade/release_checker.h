@@ -1,7 +1,5 @@
 // ReleaseChecker: a member of an older release receives and stores only what that release knows
 // (releases.h), and in the end every node knows that the upgrade is complete.
-//
-// It reports a coverage mark when an upgraded member gets something that its old release lacked.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +35,6 @@ class ReleaseChecker final : public Checker, private member::MessageWatcher {
 
   const RollingUpgrade& upgrade_;
   MessageWatcher* watcher_before_;
-  std::set<size_t> once_older_;              // machines
   std::map<size_t, uint64_t> raft_checked_;  // by machine: a log index
   // Each machine reports an ordinal only once.
   std::set<std::tuple<size_t, WireFamily, uint64_t>> reported_;

@@ -1,7 +1,7 @@
-// The releases that a simulated node can announce, and what each of them can read.
+// The previous release, which a simulated node can announce, and what it can read.
 //
-// The tables describe published releases, and don't derive from the feature gates that they test.
-// Whatever they don't list is new in this build.
+// The table describes the published release, and doesn't derive from the feature gates that it
+// tests. Whatever it doesn't list is new in this build.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,6 @@
 #include <string_view>
 
 namespace quoris::sim {
-
-struct Release {
-  std::string_view name;
-  uint16_t bus_version = 0;
-  uint64_t weight = 0;  // in the search's draw
-};
 
 // A set of messages or records that are numbered on the wire or on disk.
 enum class WireFamily : uint8_t {
@@ -31,26 +25,22 @@ enum class WireFamily : uint8_t {
 
 inline constexpr uint64_t kPositionFlag = 1;
 
-// The ordinals from `first` to `last`, which a release and all later ones know.
+// The ordinals from `first` to `last`.
 struct WireRange {
-  std::string_view since;
   WireFamily family = WireFamily::bus_message;
   uint64_t first = 0;
   uint64_t last = 0;
-  std::string_view mark{};  // a coverage mark for their use after an upgrade
 };
 
-// Oldest first.
-[[nodiscard]] std::span<const Release> older_releases();
+struct Release {
+  std::string_view name;
+  uint16_t bus_version = 0;
+  std::span<const WireRange> known;
 
-// Returns null if no older release has that name.
-[[nodiscard]] const Release* find_older_release(std::string_view name);
+  [[nodiscard]] bool knows(WireFamily family, uint64_t ordinal) const;
+};
 
-// Returns null if the table does not list the ordinal.
-[[nodiscard]] const WireRange* find_wire_range(WireFamily family, uint64_t ordinal);
-
-// REQUIRES: `release` is one of older_releases().
-[[nodiscard]] bool knows(const Release& release, WireFamily family, uint64_t ordinal);
+[[nodiscard]] const Release& previous_release();
 
 [[nodiscard]] std::string_view name_of(WireFamily family);
 

@@ -317,11 +317,6 @@ void Follower::close(std::string_view reason) {
 
 bool Follower::is_closing() const { return session_.is_leaving(); }
 
-// Search and +MISSING both came with 0.5.0. Tools announce no port.
-bool Follower::predates_search() const {
-  return !handshake_.identity.empty() && !handshake_.knows_missing_line && handshake_.port != 0;
-}
-
 FollowerStatus Follower::status() const {
   using enum FollowerStatus::State;
   const member::Member* const cluster = parts_.runtime.cluster();

@@ -80,8 +80,6 @@ class Follower {
   void tick(size_t buffer_bytes);
 
   [[nodiscard]] bool is_closing() const;
-  // Returns true for a standby of 0.4.0, which ignores the definitions of indexes.
-  [[nodiscard]] bool predates_search() const;
   [[nodiscard]] FollowerStatus status() const;
 
  private:

@@ -36,7 +36,7 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
-  // Fixed by 0.4.0. The names follow at the end of a report, which that release ignores.
+  // The names follow at the end of a report.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
                              &FollowerStatus::node>

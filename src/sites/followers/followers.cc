@@ -73,15 +73,6 @@ std::vector<FollowerStatus> Followers::own() const {
   return statuses;
 }
 
-std::optional<FollowerStatus> Followers::lacking_indexes() const {
-  for (const auto& [id, follower] : followers_) {
-    if (follower.predates_search() && !storage_.indexing().engine().status().indexes.empty()) {
-      return follower.status();
-    }
-  }
-  return std::nullopt;
-}
-
 void Followers::note_refusing_backup() {
   // Between two retries here, the backup may time out at the addresses of its former source.
   constexpr uint64_t kRetryGapMaxNs = uint64_t{180} * kNsPerSecond;

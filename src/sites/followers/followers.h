@@ -37,9 +37,6 @@ class Followers {
   // Returns the followers of all nodes. Those of other nodes may be a tick old.
   [[nodiscard]] std::vector<FollowerStatus> list() const { return reports_.merged_with(own()); }
 
-  // Returns a standby of this node that can't hold the indexes, if there are any.
-  [[nodiscard]] std::optional<FollowerStatus> lacking_indexes() const;
-
   // A continuous backup of another server says so at each of its retries.
   void note_refusing_backup();
   [[nodiscard]] bool has_refusing_backup() const;

@@ -205,12 +205,9 @@ void SnapshotExport::on_versions(const Responses& responses) {
   uint64_t version = rdb::kVersionWritten;
   for (const Response& response : responses) {
     const ExportAnswer& answer = response.answer;
-    // For an older primary, this node's own replicas are the best evidence.
-    // Any other error with this code comes again with the first page.
-    const bool is_older = answer.error.starts_with("ERR ");
-    if (!is_older && !answer.error.empty()) return retry(answer.error);
-    if (!is_older && !answer.is_last_page) return go_on();
-    version = std::max(version, parse_uint64(answer.keys).value_or(exports_.version_bound()));
+    if (!answer.error.empty()) return retry(answer.error);
+    if (!answer.is_last_page) return go_on();
+    version = std::max(version, parse_uint64(answer.keys).value_or(rdb::kNewestOfRedis));
   }
   if (options_.dialect == rdb::Dialect::valkey &&
       version > rdb::version_for(rdb::ValueType::hash_timed)) {

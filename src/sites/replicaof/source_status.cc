@@ -63,9 +63,8 @@ void SourceReports::publish(SourceStatus status) {
 void SourceReports::receive(std::string_view report) {
   SourceStatus status;
   FieldReader reader(report);
-  if (!reader.get(status) || status.generation < runtime_.upstream().generation()) return;
-  if (!reader.get(status.missing_data)) status.missing_data = status.not_taken_kinds;  // 0.4.0
-  if (!reader.get(status.peer)) status.peer.clear();
+  if (!reader.get(status) || !reader.get(status.missing_data) || !reader.get(status.peer)) return;
+  if (status.generation < runtime_.upstream().generation()) return;
   last_ = std::move(status);
   last_ns_ = runtime_.env().clock.monotonic_ns();
 }

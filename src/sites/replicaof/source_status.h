@@ -35,7 +35,7 @@ struct SourceStatus {
   bool needs_operator = false;  // the link has stopped, and `problem` names the remedy
   // The first thing that the site lacks of the source's data. Reports have it behind kFields.
   std::string missing_data{};
-  std::string peer{};  // the source's node that the link uses; last in reports, and not from 0.4.0
+  std::string peer{};  // the source's node that the link uses; last in reports
 
   [[nodiscard]] bool is_up() const { return phase == Phase::up; }
 

@@ -89,8 +89,7 @@ std::string StoredJournal::read(uint64_t offset, uint64_t bytes_max) {
   return bytes;
 }
 
-// A version names a full chunk's content, as in anti-entropy. Release 0.4.0 hashes all bytes, so
-// its checksums may differ, and the owner then sends the bytes.
+// A version names a full chunk's content, as in anti-entropy.
 uint64_t StoredJournal::checksum(uint64_t offset, uint64_t bytes_max) {
   uint64_t sum = 0;
   for_each_part(offset, bytes_max, [&sum](std::string_view part, Version final_version) {

@@ -3,7 +3,7 @@
 //   "journal"         the JournalHeader
 //   "j"               the offsets at which the first and the last chunk begin (two varints)
 //   "j" + offset      a chunk, named by its first offset (a varint)
-//   "journal ..."     the notes, which release 0.4.0 ignores, and removes with the journal
+//   "journal ..."     the notes, which are removed with the journal
 //
 // All chunks but the last have kChunkBytes. The last is never full, and absent while it is empty.
 // So most appends are a single mutation. The keys are part of data format 10.

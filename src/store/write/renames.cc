@@ -28,10 +28,10 @@ bool writes_value(MutationKind kind) {
 
 }  // namespace
 
-bool emits_rename(const Store& store, const Entry& entry, DbIndex from, DbIndex to) {
+bool emits_rename(const Store& store, const Entry& entry, DbIndex from) {
   const size_t bytes_min =
       QUORIS_LIMIT("store: small values use rename mutations", kRenamedBytesMin, size_t{0});
-  return entry.memory() >= bytes_min && store.allows_rename(from, rename_kind(from, to));
+  return entry.memory() >= bytes_min && store.allows_rename(from);
 }
 
 bool has_rename(std::span<const Mutation> batch) {

@@ -24,7 +24,7 @@ namespace quoris::store {
 }
 
 // Returns true if RENAME or MOVE of this entry is to emit a rename mutation instead of the value.
-[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from, DbIndex to);
+[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from);
 
 [[nodiscard]] bool has_rename(std::span<const Mutation> batch);
 

@@ -421,7 +421,7 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
       text() != nullptr &&
       (target.db_ == db_ || (from.bytes == to.bytes && target.keyspace_.find(to) == nullptr));
   Substitution substitution(has_command ? text() : nullptr, db_);
-  if (sink_ == nullptr || !emits_rename(store_, entry, db_, target.db_)) {
+  if (sink_ == nullptr || !emits_rename(store_, entry, db_)) {
     move_value(from, entry, target, to);
   } else {
     move_by_record(from, entry, target, to);

@@ -83,11 +83,6 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
         "on-data-loss", "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
     values.erase(name);
   }
-  // 0.5.0 lacks these settings, and can restore a backup in which none was changed.
-  for (const search::ConfigOption& option : search::config_options({})) {
-    const auto found = values.find(std::string(option.setting));
-    if (found != values.end() && found->second == std::to_string(option.value)) values.erase(found);
-  }
   for (const auto& [name, value] : values) {
     manifest.settings.push_back(fmt::format("{} {}", name, value));
   }

@@ -17,7 +17,8 @@ struct KnownMembers {
   std::vector<std::string> from = {};  // the addresses of --from that led to them
   std::vector<std::string> ids = {};
   std::vector<std::string> addresses = {};
-  std::string cluster_id = {};  // empty if unknown; not in kFields, which release 0.5.0 reads too
+  std::string cluster_id =
+      {};  // empty if unknown; not in kFields, so that stored files without it open
 
   bool operator==(const KnownMembers&) const = default;
 

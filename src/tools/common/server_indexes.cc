@@ -72,9 +72,7 @@ Status read_indexes_of(Client& server, IndexDefinitions& found, LeftOut& unsuppo
   found = {};
   const Result<resp::Value> names = server.call({"FT._LIST"});
   if (!names) return names.error();
-  const bool has_search = !names->text.starts_with("ERR unknown") &&
-                          names->text != search::schema_errors::kOlderMembers;
-  if (has_search) found.refusal = resp::error_in(*names);
+  if (!names->text.starts_with("ERR unknown")) found.refusal = resp::error_in(*names);
   if (names->items.empty()) return ok();
   const Result<resp::Value> stored = server.call({"FT._LIST", "CATALOG"});
   if (!stored) return stored.error();

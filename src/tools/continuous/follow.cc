@@ -105,7 +105,7 @@ class BackupFollower {
     return opened;
   }
 
-  // REQUIRES: a base exists. Release 0.4.0 refuses a directory with other files but no base.
+  // REQUIRES: a base exists.
   void save_members() {
     if (source_.known() == saved_members_) return;
     const Status saved = write_members_file(env_.disk, options_.directory, source_.known());
@@ -138,7 +138,7 @@ class BackupFollower {
   }
 
   Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) const {
-    // Older servers refuse these, which does no harm. Valkey sends field TTLs only to version 9.
+    // Other servers may refuse these, which does no harm. Valkey sends field TTLs only to version 9.
     const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory});
     if (quoris && !quoris->text.starts_with("QUORIS"))
       static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));

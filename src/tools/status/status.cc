@@ -13,7 +13,7 @@
 #include "tools/common/replies.h"
 #include "tools/common/site.h"
 #include "tools/status/following.h"
-#include "tools/status/older_servers.h"
+#include "tools/status/redis_verdict.h"
 
 namespace quoris::tools {
 
@@ -23,7 +23,7 @@ constexpr uint64_t kStatusSilenceUs = 5'000'000;
 constexpr auto kVerdicts =
     std::to_array<std::string_view>({"healthy", "degraded", "unavailable", "unknown"});
 
-// Returns false if the server is too old to have a verdict.
+// Returns false if the server has no verdict, like Redis.
 bool take_verdict(const resp::Value& info, StatusFindings& report) {
   const auto* const verdict = std::ranges::find(kVerdicts, info_field(info, "health"));
   if (verdict == kVerdicts.end()) return false;
@@ -64,7 +64,7 @@ void describe_plan(const resp::Value& nodes, const resp::Value& plan, StatusFind
     report.details.push_back("warning: " + warning.text);
 }
 
-Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report) {
+Status describe_cluster(Client& server, StatusFindings& report) {
   const Result<resp::Value> table = server.query({"NODES"});
   if (!table) return table.error();
   for (const resp::Value& row : table->items) report.details.push_back(row.text);
@@ -72,12 +72,11 @@ Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report
   if (!nodes) return nodes.error();
   const Result<resp::Value> plan = server.query({"CLUSTER", "PLAN"});
   // The verdict already says why the node is no member.
-  if (!plan && has_verdict && report.health == Health::unavailable &&
+  if (!plan && report.health == Health::unavailable &&
       plan.error().message.find("has not joined") != std::string::npos) {
     return ok();
   }
   if (!plan) return plan.error();
-  if (!has_verdict) judge_older_cluster(*nodes, *plan, report);
   describe_plan(*nodes, *plan, report);
   return ok();
 }
@@ -85,7 +84,7 @@ Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report
 Status gather_status(Client& server, StatusFindings& report) {
   const Result<resp::Value> info = server.query({"INFO"});
   if (!info && info.error().message.starts_with("INFO: BUSY ")) {
-    // A node that a script blocks answers only this, and only from release 0.6.0 on.
+    // A node that a script blocks answers only this.
     const Result<resp::Value> reasons = server.query({"INFO", "conditions"});
     if (reasons && take_verdict(*reasons, report)) return ok();
     report.health = Health::unavailable;
@@ -101,11 +100,10 @@ Status gather_status(Client& server, StatusFindings& report) {
   }
   const Result<resp::Value> conditions = server.query({"INFO", "conditions"});
   if (!conditions) return conditions.error();
-  const bool has_verdict = take_verdict(*conditions, report);
-  if (!has_verdict) judge_older_node(server, *info, report);
+  if (!take_verdict(*conditions, report)) judge_redis(server, *info, report);
   describe_following(server, *info, report);
   if (!info_field(*info, "cluster_state").empty()) {
-    Status described = describe_cluster(server, has_verdict, report);
+    Status described = describe_cluster(server, report);
     // The chart's start script reads this line.
     const std::string id = info_field(*info, "cluster_id");
     if (!id.empty()) report.details.push_back("cluster id: " + id);

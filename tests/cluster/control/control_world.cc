@@ -45,7 +45,7 @@ Status TestNode::start() {
        .log = log_,
        .directory = kDirectory,
        .identity = identity_,
-       .program = world_.program,
+       .program = std::string(topology::kThisRelease),
        .on_fatal = [this](const std::string& why) { fatal = why; }},
       world_.options, config);
   if (!opened) return opened.error();

@@ -120,7 +120,6 @@ class ControlWorld {
   [[nodiscard]] sim::SimNetwork& network() { return network_; }
 
   Options options;
-  std::string program = "0.4.0";
 
  private:
   sim::EventQueue queue_;

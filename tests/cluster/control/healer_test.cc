@@ -74,10 +74,9 @@ TEST_CASE("healer: a lost majority is neither vacated nor a time to forget", "[c
   CHECK_FALSE(cluster.lists(6));
 }
 
-TEST_CASE("healer: beside an older member, gossip tells whether a receiver has room", "[control]") {
+TEST_CASE("healer: without reports, gossip tells whether a receiver has room", "[control]") {
   fails_with("healing: the receivers' room is ignored");
   Healing cluster("aaaa");
-  cluster.map.find(node(2))->program = "0.5.0";
   cluster.views[4].load->maxmemory = 900'000;
   cluster.kill(3);
   cluster.run(35);
@@ -95,7 +94,6 @@ TEST_CASE("healer: beside an older member, gossip tells whether a receiver has r
 TEST_CASE("healer: the moves stop when a receiver's disk runs low", "[control]") {
   Healing cluster("aaaa", 16);
   cluster.do_moves_end = false;
-  cluster.map.find(node(2))->program = GENERATE("0.5.0", "0.6.0");
   cluster.kill(3);
   cluster.run(35);
   REQUIRE(cluster.count_moving() > 0);
@@ -168,15 +166,6 @@ TEST_CASE("healer: each newcomer replaces one member, even with heal-after 0", "
   cluster.start(5);
   cluster.run(2);
   CHECK_FALSE(cluster.waits(6));
-}
-
-TEST_CASE("healer: an older member stops healing", "[control]") {
-  Healing cluster("aaaa");
-  cluster.map.find(node(3))->program = "0.4.0";
-  cluster.kill(3);
-  cluster.run(35);
-  CHECK_FALSE(cluster.vacated(3));
-  CHECK_THAT(cluster.obstacle(), Contains("CLUSTER REMOVE"));
 }
 
 TEST_CASE("healer: a replaced member's return causes no split, but growth does", "[control]") {

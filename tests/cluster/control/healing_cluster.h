@@ -22,9 +22,7 @@ using topology::testing::node;
 using topology::testing::nodes;
 
 inline topology::Newcomer recent_node(uint64_t number, char rack) {
-  topology::Newcomer who = topology::testing::newcomer(number, std::string(1, rack));
-  who.program = "0.6.0";
-  return who;
+  return topology::testing::newcomer(number, std::string(1, rack));
 }
 
 // Runs the policy of node 1, and carries out its orders. `racks` has a letter for each member.

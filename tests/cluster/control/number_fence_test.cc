@@ -10,7 +10,6 @@ namespace quoris::control::testing::number_fence_test {
 // Four members, after their founder has failed and has been removed.
 struct WithoutFounder : ControlWorld {
   WithoutFounder() : ControlWorld(5) {
-    program = "0.4.0";
     options.free_numbers_min = topology::kNodeNumberMax;
     node(0).config.partitions = 1;
     start_all();

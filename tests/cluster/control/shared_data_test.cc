@@ -199,36 +199,15 @@ void start_old(SharedWorld& shared, size_t index, uint16_t version) {
 
 }  // namespace
 
-TEST_CASE("shared data: releases before 0.4.0 are refused, and told why", "[control]") {
+TEST_CASE("shared data: a peer of an unsupported release is refused, and told why", "[control]") {
   SharedWorld shared(3);
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   shared.add_node();
-  const auto [version, advice] = GENERATE(std::pair(bus::kVersionOfFirstRelease, "0.1.0 to 0.3.0"),
-                                          std::pair(bus::kVersionOfSecondRelease, "0.2.0 to 0.4.0"),
-                                          std::pair(bus::kVersionOfThirdRelease, "0.3.0 to 0.5.0"));
-  start_old(shared, 3, version);
+  start_old(shared, 3, bus::kProtocolVersions.min - 1);
   shared.world.advance_ms(3'000);
   CHECK_FALSE(shared.world.control(3).is_member());
-  CHECK(shared.world.node(3).has_logged(std::string("upgrade all nodes from release ") + advice));
-}
-
-TEST_CASE("shared data: no node is let in that doesn't know what the others hold", "[control]") {
-  SharedWorld shared(3);
-  shared.world.start_all();
-  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
-  const bool is_needed = GENERATE(false, true);
-  if (is_needed) {
-    for (const size_t holder : {0, 2}) {
-      shared.world.control(holder).admission().need_version(bus::kVersionOfFifthRelease,
-                                                            "novelties");
-    }
-  }
-  shared.kill(1);
-  start_old(shared, 1, bus::kVersionOfFourthRelease);
-  shared.world.advance_ms(3'000);
-  CHECK(shared.is_state("n2", MemberState::up) == !is_needed);
-  CHECK(shared.world.node(0).has_logged("which doesn't support novelties") == is_needed);
+  CHECK(shared.world.node(3).has_logged("stop all nodes, upgrade all, then start them"));
 }
 
 }  // namespace quoris::control::testing

@@ -12,7 +12,6 @@ namespace {
 // Five nodes, whose two seeds have died and were forgotten.
 struct ForgottenSeeds {
   ForgottenSeeds() {
-    world.program = "0.6.0";
     const std::vector<HostPort> seeds = world.node(2).config.seeds;
     for (size_t i = 0; i < world.size(); ++i) {
       StartConfig& config = world.node(i).config;

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data::testing {
@@ -51,6 +52,7 @@ Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
     topology::Member member;
     member.number = NodeNumber{i};
     member.boot = BootNumber{1};
+    member.program = topology::kThisRelease;
     member.state = topology::MemberState::up;
     map_.members.push_back(member);
     if (member.number != kSelf) members_[member.number];

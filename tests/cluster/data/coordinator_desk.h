@@ -42,12 +42,6 @@ struct Desk : Coordinator::Delegate {
 
   [[nodiscard]] bool is_busy(NodeNumber node) const override { return node == busy; }
 
-  [[nodiscard]] bool has_failed(NodeNumber node) const override { return node == failed; }
-
-  [[nodiscard]] bool sends_accusations(NodeNumber /*node*/) const override { return !is_older; }
-
-  [[nodiscard]] bool runs_script(NodeNumber /*node*/) const override { return is_in_script; }
-
   [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
     return false;
   }
@@ -102,9 +96,6 @@ struct Desk : Coordinator::Delegate {
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
-  NodeNumber failed{0};
-  bool is_in_script = false;
-  bool is_older = false;
   bool is_quiet = false;
   bool is_heard = true;
   std::vector<uint64_t> cancelled;

@@ -356,43 +356,6 @@ TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]"
   CHECK(desk.sent.size() == 2);
 }
 
-TEST_CASE("coordinator: only an older primary's long command is guessed", "[data]") {
-  const bool runs_script = GENERATE(false, true);
-  Failover desk;
-  desk.is_in_script = GENERATE(false, true);
-  desk.is_older = GENERATE(false, true);
-  const bool is_suspect = desk.is_older && (runs_script || !desk.is_in_script);
-  std::optional<Outcome> ended;
-  desk.coordinator.submit({.connection = 1, .content = "write", .runs_script = runs_script},
-                          [&](Outcome outcome, std::string&& /*reply*/) { ended = outcome; });
-  desk.busy = NodeNumber{1};
-  desk.now += member::Timeouts::kDefaultUs + 1;
-  desk.held_us = member::Timeouts::kDefaultUs;  // keeps the timeout from passing
-  desk.coordinator.tick();
-  desk.lose_primary();
-  CHECK(desk.sent.size() == (is_suspect ? 1 : 2));
-  CHECK(ended == (is_suspect ? std::optional(Outcome::uncertain) : std::nullopt));
-}
-
-TEST_CASE("coordinator: a long command is not retried if its failed primary answers", "[data]") {
-  Desk desk;
-  desk.is_older = true;
-  desk.ask("SORT a STORE b");
-  desk.busy = NodeNumber{1};
-  desk.now += desk.held_us = member::Timeouts::kDefaultUs + 1;
-  desk.coordinator.tick();
-  desk.failed = std::exchange(desk.busy, NodeNumber{0});
-  desk.placement.primary.node = NodeNumber{2};
-  desk.begin_epoch(2);
-  const bool has_recovered = GENERATE(false, true);
-  if (has_recovered) {
-    desk.coordinator.tick();
-    desk.failed = NodeNumber{0};
-  }
-  desk.answer(0, Outcome::uncertain);
-  CHECK(desk.ends == Ends{"SORT a STORE b: uncertain"});
-}
-
 TEST_CASE("coordinator: only a fatal accusation outlasts the primary's answer", "[data]") {
   const member::Harm harm = GENERATE(member::Harm::dangerous, member::Harm::fatal);
   Failover desk;

@@ -173,7 +173,7 @@ TEST_CASE("restarted primary: a replica tells it whether it has a table", "[data
   bench.begin_epoch(kSecond, kAll);
   const PositionReport report = bench.heard<PositionReport>(kSecond).at(0);
   CHECK(report.has_results());
-  // A resync from release 0.1.0 brings no table.
+  // This resync brings no table.
   bench.say(kSecond, InSync{.where = bench.where(),
                             .request = report.request,
                             .state = state_at(bench.where().epoch, 0)});

@@ -7,10 +7,6 @@
 namespace quoris::data::testing::restores_test {
 namespace {
 
-void upgrade_members(topology::ClusterMap& map) {
-  for (topology::Member& member : map.members) member.program = "0.6.0";
-}
-
 // A replica that left epoch 1 after `count` changes, and has since made many in epoch 3.
 ReplicaState continued_from(uint64_t count) {
   ReplicaState state = state_at(Epoch{1}, count);
@@ -22,7 +18,6 @@ ReplicaState continued_from(uint64_t count) {
 TEST_CASE("restores: a takeover among restarted replicas waits for the third", "[data]") {
   tell("restore: restarted replicas decide a takeover at once", [] {
     Bench bench;
-    bench.edit_map = upgrade_members;
     bench.replicator->restore({state_at(Epoch{1}, 3)}, false, false);
     for (int i = 0; i < 2; ++i) bench.begin_epoch(kSelf, kAll);
     bench.open();

@@ -525,7 +525,6 @@ TEST_CASE("gossip: how much a member has to do comes with its pings and answers"
   const Load load{.memory = 7, .maxmemory = 9, .ops_per_s = 5};
   core.step(node(2), Ping{.sequence = 1, .piggyback = LoneCore::piggyback(), .load = load});
   CHECK(core.core().find(node(2))->load == load);
-  // It runs an earlier program by now.
   core.step(node(2), Ping{.sequence = 2, .piggyback = LoneCore::piggyback()});
   CHECK_FALSE(core.core().find(node(2))->load);
   core.core().set_load(load);

@@ -5,7 +5,6 @@
 #include <map>
 #include <random>
 
-#include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "tests/cluster/topology/located_cluster.h"
 #include "tests/fails_with.h"
@@ -30,21 +29,6 @@ size_t most_in_one_domain(const ClusterMap& map, DomainKind kind) {
 }
 
 }  // namespace
-
-TEST_CASE("features: every member counts, even one that is down", "[topology]") {
-  CHECK_FALSE(supports(ClusterMap{}, Feature::healing));
-  LocatedCluster cluster({.racks = "abc"});
-  for (Member& member : cluster.map.members) member.program = "0.5.0";
-  cluster.map.members[2].state = MemberState::down;
-  for (const char* release : {"0.5.0", "0.5.1-rc1", "0.10.0", "1.0.0"}) {
-    cluster.map.members[2].program = release;
-    CHECK(supports(cluster.map, Feature::healing));
-  }
-  for (const char* release : {"0.1.0", "0.4.9", "", "3", "0.", ".3", "next"}) {
-    cluster.map.members[2].program = release;
-    CHECK_FALSE(supports(cluster.map, Feature::healing));
-  }
-}
 
 TEST_CASE("failure domains: replicas are spread in any order of joining", "[topology]") {
   fails_with("topology: replicas may share a rack");

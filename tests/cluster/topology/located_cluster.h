@@ -38,7 +38,6 @@ class LocatedCluster : public TestCluster {
     Newcomer who = newcomer(index + 1, layout.racks.empty() ? "" : layout.racks.substr(index, 1));
     if (!layout.hosts.empty()) who.addresses.host = std::string("host-") + layout.hosts[index];
     who.addresses.cluster_port = static_cast<uint16_t>(8001 + index);
-    who.program = "0.4.0";
     return who;
   }
 };

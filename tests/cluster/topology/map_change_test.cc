@@ -324,15 +324,18 @@ TEST_CASE("map change: a restart begins an epoch where the node was primary", "[
   }
 
   const ClusterMap once = cluster.map;
-  const AnnounceBoot again{.number = node(1), .boot = BootNumber{2}, .program = "0.1.0"};
+  const AnnounceBoot again{
+      .number = node(1), .boot = BootNumber{2}, .program = std::string(kThisRelease)};
   cluster.must(again);
   REQUIRE(cluster.map.partitions == once.partitions);
-  require_refused(cluster,
-                  AnnounceBoot{.number = node(1), .boot = BootNumber{1}, .program = "0.1.0"},
-                  Refusal::late);
-  require_refused(cluster,
-                  AnnounceBoot{.number = node(7), .boot = BootNumber{1}, .program = "0.1.0"},
-                  Refusal::unknown_member);
+  require_refused(
+      cluster,
+      AnnounceBoot{.number = node(1), .boot = BootNumber{1}, .program = std::string(kThisRelease)},
+      Refusal::late);
+  require_refused(
+      cluster,
+      AnnounceBoot{.number = node(7), .boot = BootNumber{1}, .program = std::string(kThisRelease)},
+      Refusal::unknown_member);
   require_refused(cluster, AnnounceBoot{.number = node(1), .boot = BootNumber{3}, .program = "\n"},
                   Refusal::invalid);
 }

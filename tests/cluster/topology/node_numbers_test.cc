@@ -8,16 +8,16 @@
 
 namespace quoris::topology::testing::node_numbers_test {
 
-Newcomer upgraded(uint64_t serial) {
+Newcomer predating_reuse(uint64_t serial) {
   Newcomer who = newcomer(serial);
-  who.program = "0.4.0";
+  who.program = "0.3.0";
   return who;
 }
 
 struct Pool : TestCluster {
-  Pool() : TestCluster(1, 1, upgraded(1)) {}
+  Pool() : TestCluster(1, 1, newcomer(1)) {}
 
-  NodeNumber add(uint64_t serial) { return must(AddMember{.newcomer = upgraded(serial)}).number; }
+  NodeNumber add(uint64_t serial) { return must(AddMember{.newcomer = newcomer(serial)}).number; }
 
   void drop(NodeNumber number) {
     set_state(number, MemberState::down);
@@ -37,7 +37,7 @@ TEST_CASE_METHOD(Pool, "node numbers: more nodes join than there are numbers", "
     drop(add(serial));
     if (!is_retirement_due(map, 1)) continue;
     retire();
-    CHECK_FALSE(propose(AddMember{.newcomer = upgraded(5'000)}));
+    CHECK_FALSE(propose(AddMember{.newcomer = newcomer(5'000)}));
     confirm(node(1));
   }
   CHECK(number_pool(map).generation == 1);
@@ -68,16 +68,18 @@ TEST_CASE_METHOD(Pool, "node numbers: the next holder inherits nothing", "[topol
   REQUIRE(add(3) == number);
   CHECK(add(3) == number);
   CHECK(tls_port_of(map, number) == 0);
-  CHECK_FALSE(propose(AnnounceBoot{.number = number, .boot = BootNumber{9}, .program = "0.4.0"}));
+  CHECK_FALSE(propose(
+      AnnounceBoot{.number = number, .boot = BootNumber{9}, .program = std::string(kThisRelease)}));
 }
 
-TEST_CASE_METHOD(Pool, "node numbers: reuse and older releases exclude each other", "[topology]") {
+TEST_CASE_METHOD(Pool, "node numbers: a stored log replays with the releases that it names",
+                 "[topology]") {
   drop(add(2));
-  const NodeNumber older = must(AddMember{.newcomer = newcomer(3)}).number;
+  const NodeNumber older = must(AddMember{.newcomer = predating_reuse(3)}).number;
   CHECK_FALSE(propose(RetireNumbers{}));
   drop(older);
   retire();
-  CHECK_FALSE(propose(AddMember{.newcomer = newcomer(4)}));
+  CHECK_FALSE(propose(AddMember{.newcomer = predating_reuse(4)}));
 }
 
 }  // namespace quoris::topology::testing::node_numbers_test

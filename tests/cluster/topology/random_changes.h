@@ -24,7 +24,6 @@ class RandomChanges {
  public:
   explicit RandomChanges(uint64_t seed) : rng_(seed) {
     Newcomer founder = newcomer(1);
-    founder.program = kProgram;
     const std::optional<std::string> violation =
         apply_to_all(found_cluster(kPartitions, static_cast<uint8_t>(1 + rng_.below(4)), founder));
     QUORIS_ASSERT(!violation);
@@ -43,7 +42,6 @@ class RandomChanges {
 
  private:
   static constexpr uint16_t kPartitions = 8;
-  static constexpr const char* kProgram = "0.4.0";
   static constexpr size_t kViewsMax = 6;
 
   const ClusterMap& pick_view() {
@@ -117,7 +115,6 @@ class RandomChanges {
     Newcomer drawn = newcomer(who, chance(50) ? "a" : "b", static_cast<uint8_t>(1 + rng_.below(3)));
     if (chance(30)) drawn.identity = identity_of(100 + rng_.below(20));
     drawn.boot = static_cast<BootNumber>(1 + rng_.below(5));
-    drawn.program = kProgram;
     if (chance(2)) drawn.name = "no name";
     return {.newcomer = drawn};
   }
@@ -150,7 +147,7 @@ class RandomChanges {
       case 9:
         return AnnounceBoot{.number = draw_node(view),
                             .boot = static_cast<BootNumber>(1 + rng_.below(8)),
-                            .program = chance(95) ? kProgram : "2"};
+                            .program = std::string(chance(95) ? kThisRelease : "2")};
       case 10:
         return SetDeparting{.member = draw_member(view), .departs = chance(70)};
       case 11:

@@ -9,6 +9,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/member_settings.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split_changes.h"
@@ -46,10 +47,6 @@ struct Growable : TestCluster {
   void reach(SplitPhase wanted) {
     must(begin());
     while (phase() != wanted) must(confirmation());
-  }
-
-  void upgrade() {
-    for (Member& member : map.members) member.program = "0.6.0";
   }
 
   void set(std::string_view name, const char* value) {
@@ -93,10 +90,7 @@ TEST_CASE("split: a disturbance ends the attempt, and its late changes are refus
   SECTION("a timeout") { cluster.must(AbortSplit{.since = attempt.since}); }
   SECTION("a new primary") { cluster.must(cluster.transfer_to(node(3))); }
   SECTION("a restart") { cluster.restart(node(2)); }
-  SECTION("other key groups") {
-    cluster.upgrade();
-    cluster.set(kKeyGroupsSetting, "a");
-  }
+  SECTION("other key groups") { cluster.set(kKeyGroupsSetting, "a"); }
   SECTION("a full sync") {
     cluster.set(kSourceSetting, "host 6379 1 1 9 9 1");
     cluster.set(kSourceLoadingSetting, "9 0");
@@ -115,7 +109,6 @@ TEST_CASE("split: it fixes the key groups", "[topology]") {
     return SetSetting{.name = std::string(kKeyGroupsSetting), .value = std::move(text)};
   };
   Growable cluster;
-  cluster.upgrade();
   for (const char* text : {"a*", "a  b"}) CHECK_FALSE(cluster.propose(groups(text)));
   cluster.must(groups("a b"));
   CHECK_FALSE(key_layout_in(cluster.map).has_groups());
@@ -128,12 +121,26 @@ TEST_CASE("split: it fixes the key groups", "[topology]") {
   CHECK(cluster.propose(groups("a b")));
 }
 
-TEST_CASE("split: key groups exclude older releases and clients of slots", "[topology]") {
+TEST_CASE("split: a stored log replays with the releases that it names", "[topology]") {
   Growable cluster;
-  CHECK_THAT(std::string(key_groups_obstacle(cluster.map, "a")), Catch::Contains("release 0.6.0"));
+  SECTION("key groups") {
+    cluster.set(kKeyGroupsSetting, "a");
+    cluster.map.find(node(2))->program = "0.5.0";
+    CHECK_THAT(split_obstacle(cluster.map, false), Catch::Contains("release without key groups"));
+  }
+  SECTION("surplus marks") {
+    const NodeNumber fourth = cluster.join();
+    REQUIRE(split_obstacle(cluster.map, true).empty());
+    cluster.set(std::string(kSurplusPrefix) + std::to_string(raw(fourth)), "yes");
+    CHECK_FALSE(split_obstacle(cluster.map, true).empty());
+    cluster.map.find(node(2))->program = "0.4.0";
+    CHECK(split_obstacle(cluster.map, true).empty());
+  }
+}
+
+TEST_CASE("split: key groups exclude clients of slots", "[topology]") {
+  Growable cluster;
   cluster.set(kKeyGroupsSetting, "a");
-  CHECK_THAT(split_obstacle(cluster.map, false), Catch::Contains("release without key groups"));
-  cluster.upgrade();
   CHECK(split_obstacle(cluster.map, false).empty());
   SECTION("the mode") { cluster.must(announce_slots_mode(node(2), true)); }
   SECTION("a port") { cluster.must(announce_slots_ports(node(2), {.master = 6479})); }
@@ -182,7 +189,8 @@ TEST_CASE("split: a due split waits for its obstacles, and says which", "[topolo
   waits_for("its replica");
   cluster.end_moves();
   for (const NodeNumber number : nodes({1, 2, 3, 4, 5})) {
-    cluster.must(AnnounceBoot{.number = number, .boot = BootNumber{2}, .program = "0.4.0"});
+    cluster.must(AnnounceBoot{
+        .number = number, .boot = BootNumber{2}, .program = std::string(kThisRelease)});
   }
   CHECK(cluster.propose(BeginSplit{.is_automatic = true}));
   cluster.must(mark_degraded(node(5), Degradation::slow));
@@ -216,7 +224,8 @@ TEST_CASE("split: the replication factor, slots and auto-split decide too", "[to
   }
   SECTION("client mode slots") { cluster.must(announce_slots_mode(node(2), true)); }
   SECTION("a slots port") {
-    cluster.must(AnnounceBoot{.number = node(2), .boot = BootNumber{2}, .program = "0.4.0"});
+    cluster.must(AnnounceBoot{
+        .number = node(2), .boot = BootNumber{2}, .program = std::string(kThisRelease)});
     cluster.must(announce_slots_ports(node(2), {.master = 7'100}));
   }
   REQUIRE(cluster.propose(BeginSplit{.is_automatic = true}));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/map_change.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/planner.h"
@@ -43,7 +44,7 @@ inline Newcomer newcomer(uint64_t number, std::string rack = "", uint8_t weight 
           .rack = std::move(rack),
           .weight = weight,
           .boot = BootNumber{1},
-          .program = "0.1.0"};
+          .program = std::string(kThisRelease)};
 }
 
 inline FoundCluster found_cluster(uint16_t partitions, uint8_t replication_factor,
@@ -109,7 +110,7 @@ class TestCluster {
 
   void restart(NodeNumber number) {
     const auto boot = static_cast<BootNumber>(raw(map.find(number)->boot) + 1);
-    must(AnnounceBoot{.number = number, .boot = boot, .program = "0.1.0"});
+    must(AnnounceBoot{.number = number, .boot = boot, .program = std::string(kThisRelease)});
   }
 
   // What control does when a node is down.

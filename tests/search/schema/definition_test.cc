@@ -73,7 +73,7 @@ TEST_CASE("definitions: a stored field may have the name of any keyword", "[sear
   }
 }
 
-TEST_CASE("definitions: tuning options leave the stored form as 0.5.0 reads it", "[search]") {
+TEST_CASE("definitions: tuning options are not stored", "[search]") {
   CHECK(encode_schema(*created("i NOHL NOOFFSETS NOFREQS NOFIELDS MAXTEXTFIELDS SCHEMA a TEXT")) ==
         encode_schema(*created("i SCHEMA a TEXT")));
 }

@@ -8,7 +8,7 @@ namespace quoris::server::absent_watches_test {
 
 TEST_CASE("absent watches: only the creation of the key aborts EXEC", "[server]") {
   fails_with("server: WATCH only compares absence");
-  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)), "0.4.0");
+  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)));
   InlineClient other(members, 2);
   for (const size_t node : {0, 1}) {
     InlineClient client(members, node);

@@ -62,8 +62,6 @@ class DeclaringCluster : public topology::testing::TestCluster {
     roll(flags);
   }
 
-  std::string release = "0.6.0";  // of the members that start from now on
-
   void put(const std::vector<topology::Setting>& settings) {
     for (const topology::Setting& setting : settings) map.put_setting(setting.name, setting.value);
   }
@@ -71,7 +69,6 @@ class DeclaringCluster : public topology::testing::TestCluster {
   void announce(uint16_t number, const Flags& flags) {
     flags_[number] = flags;
     topology::Member& member = *map.find(NodeNumber{number});
-    member.program = release;
     const topology::Declaration declaration = declaration_to_announce(settings_of(flags));
     if (const auto change = announce_declaration(map, member, declaration)) must(*change);
   }
@@ -198,7 +195,6 @@ TEST_CASE("declared: a former leader's late adoption is refused", "[server]") {
 TEST_CASE("declared: a node that died while joining blocks no change", "[server]") {
   DeclaringCluster cluster;
   const NodeNumber fourth = cluster.join();
-  cluster.map.find(fourth)->program = "0.5.0";
   cluster.roll({{"auto-split", "no"}});
   CHECK(cluster.value("auto-split") == "yes");
   cluster.set_state(fourth, MemberState::down);
@@ -224,7 +220,6 @@ TEST_CASE("declared: no split begins against a pending declaration", "[server]")
   fails_with("declared: a split ignores pending declarations");
   DeclaringCluster cluster;
   const NodeNumber fourth = cluster.join();
-  cluster.map.find(fourth)->program = "0.5.0";
   CHECK(awaits_declaration(cluster.map, *cluster.map.find(fourth)));
   for (const Flags& flags : {Flags{{"auto-split", "no"}}, Flags{{"replication-factor", "5"}}}) {
     cluster.start(4, flags);
@@ -330,17 +325,17 @@ TEST_CASE("declared: a rollout that a command has finished can be rolled back", 
 TEST_CASE("declared: the commands of release 0.5.0 outlast the upgrade", "[server]") {
   fails_with("declared: older overrides are not recorded");
   DeclaringCluster cluster({}, Origin::older_release);
-  cluster.release = "0.5.0";
-  cluster.roll({{"repair-interval", "10"}});
-  cluster.cluster_config_set("timeout", "30");
-  cluster.config_set("repair-interval", "30");
-  // The default of `timeout` is announced ahead of the new release.
-  for (const char* release : {"0.5.0", "0.6.0"}) {
-    cluster.release = release;
-    cluster.start(1, {{"timeout", "0"}, {"repair-interval", "20"}});
-    cluster.start(2, {{"timeout", "0"}, {"repair-interval", "20"}});
-    cluster.start(3, {{"timeout", "0"}, {"repair-interval", "10"}});
-  }
+  // The stored map has declarations and later commands, but no record of the overrides.
+  const Flags first{{"repair-interval", "10"}};
+  for (uint16_t number = 1; number <= 3; ++number) cluster.announce(number, first);
+  cluster.must(
+      topology::record_adopted(cluster.map, {.values = {{"repair-interval", "10"}}}).value());
+  const std::vector<ConfigEntry> entries{{.name = "timeout", .value = "30"}};
+  cluster.put(
+      {{std::string(kClusterConfigSetting), encode_fields(entries)}, {"repair-interval", "30"}});
+  cluster.announce(1, {{"timeout", "0"}, {"repair-interval", "20"}});
+  cluster.announce(2, {{"timeout", "0"}, {"repair-interval", "20"}});
+  cluster.start(3, {{"timeout", "0"}, {"repair-interval", "10"}});
   cluster.lose(3);
   CHECK(config_entries(cluster.map).size() == 1);
   CHECK(cluster.value("repair-interval") == "30");
@@ -432,6 +427,18 @@ TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
   CHECK(cluster.value("auto-split") == "no");
   CHECK(cluster.condition() == "overridden");
   cluster.roll({{"repair-interval", "11"}});
+  CHECK(cluster.value("repair-interval") == "11");
+}
+
+TEST_CASE("declared: a member that stays down after a full stop blocks no change", "[server]") {
+  DeclaringCluster cluster({}, Origin::older_release);
+  cluster.map.find(NodeNumber{3})->program = "0.4.0";
+  cluster.set_state(NodeNumber{3}, MemberState::down);
+  for (const char* const interval : {"9", "11"}) {
+    for (uint16_t number = 1; number <= 2; ++number) {
+      cluster.start(number, {{"repair-interval", interval}});
+    }
+  }
   CHECK(cluster.value("repair-interval") == "11");
 }
 

@@ -26,7 +26,7 @@ TEST_CASE("blocked clients: no command overtakes those of the master", "[server]
       {read + "BLOCK 0 STREAMS s >", "XADD s * f one;XADD s * f two;" + read + "STREAMS s >",
        "*-1"},
       {"XREAD BLOCK 0 STREAMS s $", "XADD s * one two;DEL s", ":1"}};
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   InlineClient first(members, 0);
   InlineClient second(members, 0);
   for (const size_t node : {0, 1}) {
@@ -44,7 +44,7 @@ TEST_CASE("blocked clients: no command overtakes those of the master", "[server]
 }
 
 TEST_CASE("blocked clients: a pop at the master is answered after its commit", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   InlineClient worker(members, 0);
   REQUIRE(worker.ask("BLPOP q 0.1").empty());
   members.world.isolate(0);
@@ -58,7 +58,7 @@ TEST_CASE("blocked clients: a pop at the master is answered after its commit", "
 }
 
 TEST_CASE("blocked clients: commands that cannot block share their round trips", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   REQUIRE(InlineClient(members, 0).ask("XGROUP CREATE s g $ MKSTREAM") == "+OK");
   for (const char* unit :
        {"MULTI;BLPOP q 0;EXEC;", "XADD s * f v;XREADGROUP GROUP g c STREAMS s >;",
@@ -76,7 +76,7 @@ TEST_CASE("blocked clients: commands that cannot block share their round trips",
 }
 
 TEST_CASE("blocked clients: a pipelined pop that finds nothing holds the rest", "[server]") {
-  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)), "0.4.0");
+  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)));
   const std::string queue = members.key_led_by(0);
   const std::string pop = "BLPOP " + queue + " 0;";
   InlineClient worker(members, 0);
@@ -92,7 +92,7 @@ TEST_CASE("blocked clients: a pipelined pop that finds nothing holds the rest", 
 
 TEST_CASE("blocked clients: a delayed pop takes no job for a worker that has gone", "[server]") {
   fails_with("server: a delayed pop takes a later job");
-  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)), "0.4.0");
+  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)));
   const std::string queue = members.key_led_by(0);
   const sim::HostId from = members.world.node(1).host();
   const sim::HostId to = members.world.node(0).host();

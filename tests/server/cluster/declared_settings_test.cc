@@ -16,7 +16,7 @@ namespace {
 
 class DeclaringMembers : public ThreeMembers {
  public:
-  DeclaringMembers() : ThreeMembers(0, 1, "0.6.0") {
+  DeclaringMembers() : ThreeMembers(0, 1) {
     for (size_t i = 0; i < 3; ++i) declare(i, {});
     REQUIRE(run_until([this] { return map().find_setting(kOverridesRecordedSetting) != nullptr; }));
   }

@@ -85,7 +85,7 @@ TEST_CASE("REMOVE: one of two replicas costs nothing", "[server]") {
 TEST_CASE("REMOVE: an entry that no check has seen gives no data up", "[server]") {
   Departure cluster("1");
   cluster.kill_third();
-  // As a node of 0.1.0 proposes it, or a node whose map was stale.
+  // As a node proposes it whose map was stale.
   member::Member& first = cluster.world.node(0).member();
   const topology::Member& third = *first.map().find_name(cluster.name);
   first.propose(

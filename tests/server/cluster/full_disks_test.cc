@@ -14,7 +14,7 @@ class SmallDisks : public ThreeMembers {
  public:
   // Node 0 is the first primary of the keys that write() uses.
   SmallDisks(std::initializer_list<size_t> small)
-      : ThreeMembers(0, kPartitions, "0.5.0"), tag_("{" + key_led_by(0) + "}") {
+      : ThreeMembers(0, kPartitions), tag_("{" + key_led_by(0) + "}") {
     for (const size_t index : small) machine(index).disk().set_capacity(2'000'000);
     run(1'100);
     REQUIRE(ask(0, {"SET", tag_, "1"}) == "+OK\r\n");

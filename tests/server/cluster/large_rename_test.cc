@@ -58,16 +58,15 @@ TEST_CASE("large rename: MOVE logs the value only during a snapshot", "[server]"
   CHECK(machine.ask({"EVAL", kLengthInThirdDatabase, "1", "k"}) == ":300\r\n");
 }
 
-TEST_CASE("large rename: replicas follow MOVE, from 0.5.0 on without the value", "[server]") {
-  const std::string_view release = GENERATE("0.4.0", "0.5.0");
-  ThreeMembers members(0, ThreeMembers::kPartitions, release);
+TEST_CASE("large rename: replicas follow MOVE without the value", "[server]") {
+  ThreeMembers members;
   const std::string key = members.key_led_by(1);
   REQUIRE(members.ask(0, {"EVAL", kFill, "1", key}) == ":1\r\n");
   members.run(50);
   const uint64_t before = logged(members.machine(2));
   REQUIRE(members.ask(0, {"MOVE", key, "3"}) == ":1\r\n");
   members.run(50);
-  CHECK((logged(members.machine(2)) - before < 1'000) == (release == "0.5.0"));
+  CHECK(logged(members.machine(2)) - before < 1'000);
   members.check_replicas();
   members.kill(2);
   static_cast<void>(members.begin_life(2));

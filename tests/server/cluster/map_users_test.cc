@@ -32,16 +32,9 @@ TEST_CASE("users of a cluster are on every node, also on one that comes back", "
 
 TEST_CASE("users of a cluster: rates and levels are on every node", "[server][rights]") {
   ThreeMembers members;
-  const auto has_rates_setting = [&members] {
-    return members.world.node(0).member().map().find_setting(topology::kUserRatesSetting) !=
-           nullptr;
-  };
   CHECK(members.ask(1, {"ACL", "SETUSER", "bob", "on", "nopass", "+@all"}) == "+OK\r\n");
-  members.run(1'000);
-  CHECK_FALSE(has_rates_setting());
   CHECK(members.ask(1, {"ACL", "SETUSER", "bob", "rate=7", "consistency=one"}) == "+OK\r\n");
   members.run(1'000);
-  CHECK(has_rates_setting());
   for (const size_t index : {0, 1, 2}) {
     CHECK(has(members.ask(index, {"ACL", "LIST"}), "user bob on nopass rate=7 consistency=one "));
   }
@@ -49,24 +42,6 @@ TEST_CASE("users of a cluster: rates and levels are on every node", "[server][ri
   members.run(1'000);
   CHECK(has(members.ask(0, {"ACL", "LIST"}), "user bob on nopass consistency=one "));
   CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", "rate=x"}), "The rate must be 0"));
-}
-
-TEST_CASE(
-    "users of a cluster: one that is founded with a user's rate lets nobody in who can't read it",
-    "[server][rights]") {
-  const auto names_with = [](std::string line) {
-    SettingValues values;
-    values.users = {std::move(line)};
-    std::vector<std::string> names;
-    for (const topology::Setting& setting : users_to_found_with(values)) {
-      names.push_back(setting.name);
-    }
-    return names;
-  };
-  const std::string rates(topology::kUserRatesSetting);
-  CHECK(std::ranges::count(names_with("user bob on ~rate=1 resetchannels -@all"), rates) == 0);
-  CHECK(std::ranges::count(names_with("user bob on rate=1 resetchannels -@all"), rates) == 1);
-  CHECK(std::ranges::count(names_with("user bob on consistency=one -@all"), rates) == 1);
 }
 
 TEST_CASE("users of a cluster: a refused change doesn't begin them", "[server][rights]") {

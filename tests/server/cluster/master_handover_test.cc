@@ -21,7 +21,7 @@ size_t agreed_master(Members& members) {
 }  // namespace
 
 TEST_CASE("master handover: SENTINEL FAILOVER visits every replica", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   std::set<size_t> masters;
   for (int drill = 0; drill < 3; ++drill) {
     const size_t master = agreed_master(members);
@@ -43,7 +43,7 @@ TEST_CASE("master handover: SENTINEL FAILOVER visits every replica", "[server]")
 
 TEST_CASE("master handover: the role stays after a restart, and leaves a draining node",
           "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   members.kill(0);
   REQUIRE(members.run_until([&] { return master_index(members, 1) != SIZE_MAX; }));
   const size_t master = master_index(members, 1);

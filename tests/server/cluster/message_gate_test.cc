@@ -10,7 +10,7 @@ TEST_CASE("message gate: a failover publishes once or not at all", "[server]") {
   fails_with("server: a message does not wait for its write");
   fails_with("server: the message of a lost write is published");
   const bool survives = GENERATE(false, true);
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   members.machine(0).set("notify-keyspace-events", "E$");
   InlineClient subscriber(members, 0);
   subscriber.ask("CONSISTENCY ANY;SUBSCRIBE paid __keyevent@0__:incrby", 1'500);
@@ -33,7 +33,7 @@ TEST_CASE("message gate: a failover publishes once or not at all", "[server]") {
 
 TEST_CASE("message gate: the retry of a script that only publishes does not run", "[server]") {
   fails_with("server: a script that only publishes leaves no change");
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   InlineClient subscriber(members, 2);
   subscriber.ask("SUBSCRIBE news", 1'500);
   InlineClient client(members, 1);
@@ -47,7 +47,7 @@ TEST_CASE("message gate: the retry of a script that only publishes does not run"
 }
 
 TEST_CASE("message gate: a full gate makes writes wait, and drops nothing", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   MessageGate& gate = members.machine(0).node().shared_data()->message_gate();
   gate.set_limit(1'000);
   InlineClient subscriber(members, 0);
@@ -73,7 +73,7 @@ TEST_CASE("message gate: a full gate makes writes wait, and drops nothing", "[se
 }
 
 TEST_CASE("message gate: a full gate holds no message without a subscriber", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   MessageGate& gate = members.machine(0).node().shared_data()->message_gate();
   gate.set_limit(1'000);
   InlineClient subscriber(members, 1);
@@ -89,7 +89,7 @@ TEST_CASE("message gate: a full gate holds no message without a subscriber", "[s
 }
 
 TEST_CASE("message gate: messages and MULTI blocks share their round trips", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   for (const size_t node : {0, 1}) {
     InlineClient client(members, node);
     for (const std::string unit :

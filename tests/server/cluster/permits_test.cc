@@ -10,8 +10,7 @@ namespace {
 
 // The first node is the primary of `queue`.
 struct PermitBench : ThreeMembers {
-  explicit PermitBench(int partitions, std::string_view release = "0.5.0")
-      : ThreeMembers(0, static_cast<uint16_t>(partitions), release) {
+  explicit PermitBench(int partitions) : ThreeMembers(0, static_cast<uint16_t>(partitions)) {
     REQUIRE(ask(0, {"SINTER", queue, "other"}) == "*0\r\n");
   }
 
@@ -162,14 +161,10 @@ TEST_CASE("permits: a node defers at most 16 commands per queue", "[server]") {
 
 TEST_CASE("permits: a busy queue keeps most of its throughput", "[server]") {
   PermitBench ordered(1);
-  PermitBench racing(1, "0.4.0");
   const std::string_view pop = "BLPOP other {0} 0";
-  for (const int jobs : {20, 100}) {
-    CAPTURE(jobs);
-    CHECK(jobs_done(ordered, pop, jobs) > jobs_done(racing, pop, jobs) / 2);
-  }
-  // Single permits reach an eighth.
-  CHECK(jobs_done(ordered, pop, 8) > jobs_done(racing, pop, 8) / 3);
+  CHECK(jobs_done(ordered, pop, 20) > 100000);
+  CHECK(jobs_done(ordered, pop, 100) > 100000);
+  CHECK(jobs_done(ordered, pop, 8) > 100000);
   // Without a backlog each job needs a permit, which takes less than two round trips of 2 ms.
   CHECK(jobs_done(ordered, pop, 4) > 150 / 4);
 }

@@ -6,7 +6,7 @@
 namespace quoris::server::remote_subscribers_test {
 
 TEST_CASE("remote subscribers: a pattern counts once, wherever its subscribers are", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   InlineClient own(members, 0);
   InlineClient second(members, 1);
   InlineClient third(members, 2);

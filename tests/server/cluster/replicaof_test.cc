@@ -24,8 +24,8 @@ struct SourcePerNode {
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
   explicit FollowingMembers(uint16_t partitions = kPartitions,
-                            std::string_view source_kind = "-ERR", std::string_view release = {})
-      : ThreeMembers(0, partitions, release), kind_(source_kind) {
+                            std::string_view source_kind = "-ERR")
+      : ThreeMembers(0, partitions), kind_(source_kind) {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -505,7 +505,7 @@ TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[repl
 
 TEST_CASE("cluster replicaof: a failed command outlasts the holder", "[replica]") {
   fails_with("roles: only the holder learns of a failed command");
-  FollowingMembers members(ThreeMembers::kPartitions, "-ERR", "0.6.0");
+  FollowingMembers members(ThreeMembers::kPartitions, "-ERR");
   const std::string key = members.key_led_by(2);
   members.copy(dump({{key, "text"}}));
   ClientPause& pause = members.pause_holder();

@@ -152,13 +152,9 @@ TEST_CASE("SENTINEL: sentinels and replicas are the others, without those under 
   CHECK(has_field(sentinels, "flags", "sentinel"));
 }
 
-TEST_CASE("SENTINEL: the sentinel port lists only members that still have one", "[server]") {
+TEST_CASE("SENTINEL: the sentinel port lists only members that have one", "[server]") {
   Trio cluster;
-  for (const NodeNumber number : topology::testing::nodes({2, 3})) {
-    cluster.must(topology::announce_sentinel_port(number, 26379));
-  }
-  cluster.map.find(NodeNumber{2})->program = "0.5.0";
-  cluster.map.find(NodeNumber{3})->program = "0.4.0";
+  cluster.must(topology::announce_sentinel_port(NodeNumber{2}, 26379));
   SentinelView view = view_of(cluster.map);
   view.channel = SentinelChannel::sentinel_port;
   CHECK(has_field(master_of(view, true), "num-other-sentinels", "1"));

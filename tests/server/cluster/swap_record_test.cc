@@ -28,7 +28,7 @@ std::string sizes_at(Members& members, size_t index) {
 }  // namespace
 
 TEST_CASE("swap record: replicas and clients follow it", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   REQUIRE(members.ask(0, {"EVAL", kFill, "0"}) == ":1\r\n");
   InlineClient client(members, 0);
   InlineClient worker(members, 1);
@@ -56,7 +56,7 @@ TEST_CASE("swap record: replicas and clients follow it", "[server]") {
 }
 
 TEST_CASE("swap record: a few hundred small keys are not rewritten", "[server]") {
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   REQUIRE(members.ask(0, {"EVAL", "for i = 1, 300 do redis.call('SET', i, i) end return 1", "0"}) ==
           ":1\r\n");
   members.run(100);
@@ -70,7 +70,7 @@ TEST_CASE("swap record: a few hundred small keys are not rewritten", "[server]")
 
 TEST_CASE("swap record: a resync starts again", "[server]") {
   fails_with("data: a resync continues after a swap");
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   members.machine(0).set("repl-backlog-size", "16kb");
   members.kill(2);
   REQUIRE(members.ask(0, {"EVAL", kFill, "0"}) == ":1\r\n");
@@ -93,7 +93,7 @@ TEST_CASE("swap record: a resync starts again", "[server]") {
 
 TEST_CASE("swap record: an older hint loses", "[server]") {
   fails_with("data: an older hint overwrites a swapped key");
-  ThreeMembers members(0, 1, "0.4.0");
+  ThreeMembers members(0, 1);
   REQUIRE(members.ask(0, {"EVAL", kFill, "0"}) == ":1\r\n");
   InlineClient client(members, 0);
   client.ask("SELECT 1;SET k swapped;SELECT 0", 2'000);

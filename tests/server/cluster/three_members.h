@@ -11,11 +11,9 @@ class ThreeMembers : public Members {
   static constexpr uint16_t kPartitions = 8;
 
   // `spare`: nodes that join later, if at all. With 0 partitions the cluster is growable.
-  explicit ThreeMembers(size_t spare = 0, uint16_t partitions = kPartitions,
-                        std::string_view release = {})
+  explicit ThreeMembers(size_t spare = 0, uint16_t partitions = kPartitions)
       : Members(3 + spare, partitions) {
     if (partitions == 0) world.node(0).config.capacity = kPartitions;
-    if (!release.empty()) world.program = release;
     REQUIRE(begin_life(0));
     for (const size_t newcomer : {1, 2}) static_cast<void>(begin_life(newcomer));
     REQUIRE(run_until([this] { return is_settled(); }, 60'000));

@@ -13,8 +13,7 @@ namespace {
 
 class JudgedMembers : public ThreeMembers {
  public:
-  explicit JudgedMembers(size_t spare = 0, std::string_view release = {})
-      : ThreeMembers(spare, 0, release) {
+  explicit JudgedMembers(size_t spare = 0) : ThreeMembers(spare, 0) {
     REQUIRE(ask(0, {"CONFIG", "SET", "auto-split", "no"}) == "+OK\r\n");
     await_green();
   }
@@ -109,7 +108,7 @@ TEST_CASE("verdict: two remaining nodes of three are not green", "[server]") {
 }
 
 TEST_CASE("verdict: a dead node is one cause, and the cluster says why it waits", "[server]") {
-  JudgedMembers members(0, "0.6.0");
+  JudgedMembers members(0);
   REQUIRE(members.ask(0, {"CONFIG", "SET", "heal-after", "5"}) == "+OK\r\n");
   members.kill(2);
   const ActiveCondition cause =
@@ -129,7 +128,7 @@ TEST_CASE("verdict: a dead node is one cause, and the cluster says why it waits"
 }
 
 TEST_CASE("verdict: healing begins when it was announced", "[server]") {
-  JudgedMembers members(1, "0.6.0");
+  JudgedMembers members(1);
   static_cast<void>(members.begin_life(3));
   REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "n4"); }));
   members.await_green();
@@ -144,8 +143,8 @@ TEST_CASE("verdict: healing begins when it was announced", "[server]") {
   members.await_only("n3 is vacated", "removes it about 10 min after", 30'000);
 }
 
-TEST_CASE("STATUS DISKS: all members answer, also those of 0.5.0", "[server]") {
-  ThreeMembers members(0, 0, GENERATE("0.5.0", "0.6.0"));
+TEST_CASE("STATUS DISKS: all members answer", "[server]") {
+  ThreeMembers members(0, 0);
   const std::string disks = members.ask(0, {"STATUS", "DISKS"});
   for (const char* const name : {"n1", "n2", "n3"}) CHECK(has(disks, name));
 }

@@ -159,24 +159,6 @@ TEST_CASE("bundles: keyspace events wait for the commit", "[sim][stories]") {
   });
 }
 
-TEST_CASE("bundles: none is sent while a member runs an older release", "[sim][stories]") {
-  tell("bundles: an older release gets a bundle", [] {
-    Fixture f({.older_release = "0.4.0"});
-    f.client.send_pipeline({"INCR x", "INCR x"});
-    return f.client.replies() == "1, 2" && f.info("request_bundles") == 0;
-  });
-}
-
-TEST_CASE("bundles: 0.5.0 gets none behind a push or after the split", "[sim][stories]") {
-  const bool is_unsplit = GENERATE(false, true);
-  tell("bundles: an older release gets a bundle", [is_unsplit] {
-    ScriptedCluster cluster({.is_unsplit = is_unsplit, .older_release = "0.5.0"});
-    Connection& client = cluster.connect();
-    client.send_pipeline({"RPUSH x a", "RPUSH x b"});
-    return client.replies() == "1, 2" && client.info_field("request_bundles") == 0;
-  });
-}
-
 TEST_CASE("bundles: the split waits for one, and then keeps slots apart", "[sim][stories]") {
   Fixture f;
   const Hold& request = f.cluster.hold<data::Request>(kCoordinator, {kPrimary});

@@ -12,44 +12,6 @@ constexpr uint64_t kBeyondTimeoutsMs = 6'000;
 constexpr uint64_t kBeyondLinkTimeoutMs = 12'000;
 constexpr uint64_t kNoticeMs = 300;  // until all nodes know that one is busy
 
-// Coordinators must guess which request has stalled this primary.
-constexpr Role kOlderPrimary = kReplica2;
-
-Setup with_older_primary() {
-  return {.replicas = {{"x", {kOlderPrimary, kReplica1, kPrimaryX}}}, .older_release = "0.5.0"};
-}
-
-// Sends a script whose write is replicated, but which the primary can't answer in this epoch.
-Connection& send_unanswered_script(ScriptedCluster& cluster) {
-  Connection& client = cluster.connect();
-  for (const Role replica : {kReplica1, kPrimaryX})
-    cluster.hold<data::Acknowledged, data::Acknowledgements>(replica, {kOlderPrimary});
-  client.send(kIncrementX);
-  return client;
-}
-
-TEST_CASE("busy nodes: a script is retried after a transfer", "[sim][stories]") {
-  tell("busy: a transfer counts as a failover", [] {
-    ScriptedCluster cluster(with_older_primary());
-    Connection& client = send_unanswered_script(cluster);
-    cluster.run_long_script(kOlderPrimary, kBeyondTimeoutsMs);
-    cluster.run(kNoticeMs);
-    cluster.set_primary("x", kReplica1);
-    return client.replies() == "1" && client.ask("GET x") == "1";
-  });
-}
-
-TEST_CASE("busy nodes: a script is not retried after a failover", "[sim][stories]") {
-  tell("busy: a script is retried after its failover", [] {
-    ScriptedCluster cluster(with_older_primary());
-    Connection& client = send_unanswered_script(cluster);
-    cluster.run_long_script(kOlderPrimary, 2 * kBeyondTimeoutsMs);
-    cluster.run(kBeyondTimeoutsMs);
-    cluster.kill({kOlderPrimary});
-    return client.replies() == "-UNCERTAIN";
-  });
-}
-
 TEST_CASE("busy nodes: a coordinator awaits the old primary after its own script",
           "[sim][stories]") {
   tell("busy: a coordinator's script counts as silence", [] {

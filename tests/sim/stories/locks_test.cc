@@ -317,18 +317,6 @@ TEST_CASE("locks: a lock request outlasts a takeover that the next epoch interru
   CHECK(commits_without_abort(cluster, client));
 }
 
-TEST_CASE("locks: a batch does not wait for an older primary's next epoch", "[sim][stories]") {
-  ScriptedCluster cluster(
-      {.replicas = {{"x", {kReplica2, kReplica1, kPrimaryX}}}, .older_release = "0.5.0"});
-  Connection& client = cluster.connect();
-  const Hold& lock = cluster.hold<data::LockStep>(kSequencer, {kReplica2});
-  client.send(kIncrementXY);
-  cluster.set_primary("x", kReplica2);
-  cluster.release(lock);
-  CHECK_FALSE(commits_without_abort(cluster, client));
-  CHECK(client.ask("MGET x y") == "1 1");
-}
-
 TEST_CASE("locks: a lock request goes to the next primary", "[sim][stories]") {
   tell("transactions: a lock request ends with its primary", [] {
     ScriptedCluster cluster;

@@ -16,10 +16,8 @@ constexpr const char* kSlowJobs = "search: a job is slow";
 
 // The documents {x}1, {y}2, {x}3 and so on, up to 200. A query on them takes many slices.
 struct Fixture {
-  explicit Fixture(bool is_unsplit, std::string_view older_release = {})
-      : cluster({.tiny_limit = "search: tiny slices",
-                 .is_unsplit = is_unsplit,
-                 .older_release = older_release}) {
+  explicit Fixture(bool is_unsplit)
+      : cluster({.tiny_limit = "search: tiny slices", .is_unsplit = is_unsplit}) {
     writer.expect("FT.CREATE i SCHEMA n NUMERIC", "OK");
     const std::string fill =
         R"(EVAL "for i = ARGV[1], 200, 2 do redis.call('HSET', KEYS[1] .. i, 'n', i) end" 1 )";
@@ -59,13 +57,6 @@ TEST_CASE("query jobs: a long query takes four round trips at other nodes", "[si
   const bool is_unsplit = GENERATE(true, false);
   Fixture f(is_unsplit);
   CHECK(f.answers_within(f.spare, 4));
-}
-
-TEST_CASE("query jobs: beside an older node, each request runs one slice", "[sim][stories]") {
-  Fixture f(false, "0.5.0");
-  CHECK(f.spare.ask(kPage) == "200 {x}151 n 151 {y}152 n 152");
-  CHECK_FALSE(f.answers_within(f.spare, 8));
-  CHECK(f.spare.replies() == kSumReply);
 }
 
 TEST_CASE("query jobs: a query that times out cancels its job", "[sim][stories]") {

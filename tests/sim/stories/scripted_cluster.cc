@@ -125,7 +125,6 @@ ScriptedCluster::ScriptedCluster(const Setup& setup)
   // Nodes join one at a time, so that their numbers and the Raft voters are always the same.
   for (uint8_t i = 0; i < kRoles; ++i) {
     Machine& machine = world_.machine(i);
-    if (i == kReplica2) machine.install(find_older_release(setup.older_release));
     machine.deploy();
     run_until("a node to join", [&] { return replicator_of(machine) != nullptr; });
     numbers_.push_back(machine.member()->number());

@@ -75,12 +75,11 @@ struct Setup {
   // Other replicas for the partitions of these keys, with the primary first.
   std::map<std::string, Roles> replicas = {};
   std::vector<std::pair<std::string, std::string>> settings = {};
-  std::string_view tiny_limit = {};     // the name of a QUORIS_LIMIT
-  bool needs_hints = false;             // a new cluster stores none for a second
-  bool is_unsplit = false;              // partition 0 has all keys until the split
-  std::string_view older_release = {};  // which kReplica2 announces
-  bool has_large_items = false;         // items may span frames, and then hold() is unavailable
-  uint8_t replication_factor = 3;       // `replicas` must not name fewer nodes
+  std::string_view tiny_limit = {};  // the name of a QUORIS_LIMIT
+  bool needs_hints = false;          // a new cluster stores none for a second
+  bool is_unsplit = false;           // partition 0 has all keys until the split
+  bool has_large_items = false;      // items may span frames, and then hold() is unavailable
+  uint8_t replication_factor = 3;    // `replicas` must not name fewer nodes
   bool coalesces_ticks = false;
 };
 

@@ -216,13 +216,6 @@ TEST_CASE("transaction order: a script that has returned waits for other partiti
   });
 }
 
-TEST_CASE("transaction order: no script returns while a member runs an older release",
-          "[sim][stories]") {
-  tell("transactions: an older sequencer is asked whether a script stays", [] {
-    return RedirectedScript(kCoordinator, {.older_release = "0.5.0"}).sequenced(17) == 17;
-  });
-}
-
 // --- the replies of MULTI -----------------------------------------------------------------------
 
 TEST_CASE("transaction order: a forwarded block's replies leave in one write", "[sim][stories]") {

@@ -48,7 +48,7 @@ TEST_CASE("json regex: each pattern accepts one text and rejects another", "[jso
       {"a$", "a", "a\n"},
       {"^.(?s).$", "😀\n", "\n\n"},
       {"^(?P<n>a|){2,3}?(?<m>b*)*$", "abb", "aaaa"},
-      {R"(\Q.*\E+\101[[]{)", ".**A[{", "aA[{"}};
+      {R"(\Q.*\E+\101[\[]{)", ".**A[{", "aA[{"}};
   for (const auto& [pattern, accepted, rejected] : cases) {
     INFO(pattern);
     Counted work;

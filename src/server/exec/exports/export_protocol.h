@@ -24,7 +24,7 @@ struct ExportRequest {
     pause = 5,       // makes the sequencer begin no batch for a moment
     resume = 6,
     // Looks for the RDB version that the export's snapshots on the node need. It is repeated until
-    // `is_last_page`; `keys` is then the number. Releases before 0.4.0 answer kNotKnownThere.
+    // `is_last_page`; `keys` is then the number.
     find_version = 7,
     // Like `begin`, for a follower's full copy. `keys` in the answer is a CutNote.
     begin_copy = 8,

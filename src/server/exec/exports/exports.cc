@@ -100,7 +100,6 @@ ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& reque
   if (partition == PartitionIndex{0}) {
     const std::string_view catalog =
         store::stored_catalog(storage_.store(), runtime_.replication() != nullptr).bytes;
-    // Older releases read nothing behind the note, and are members only while there is no index.
     answer.keys += catalog;
   }
   // A follower gets expired keys too, because only the journal decides when they are removed.
@@ -134,8 +133,6 @@ ExportAnswer Exports::read(PartitionIndex partition, const ExportRequest& reques
       is_alone ? request.database : runtime_.layout().keyspace(partition, request.database);
   return one->read(db, epoch_of(partition), request.page);
 }
-
-unsigned Exports::version_bound() const { return rdb::version_bound(storage_.store()); }
 
 void Exports::tick() {
   if (exports_.empty()) return;

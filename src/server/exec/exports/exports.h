@@ -33,9 +33,6 @@ class Exports final : private store::ChangeObserver {
   // Drops the exports that their nodes have abandoned.
   void tick();
 
-  // Returns an upper bound of the RDB version that the keys on this node need.
-  [[nodiscard]] unsigned version_bound() const;
-
   // The limit for the buffers of all exports together. Old values beyond it go to disk.
   [[nodiscard]] size_t memory_limit() const;
   // The bytes that exports hold, which `maxmemory` doesn't count. They include deleted values that

@@ -305,7 +305,7 @@ bool ScriptRun::has_speculated_enough(uint64_t now_ns) {
 
 std::string ScriptRun::refuse(const command::Command* command, std::string error) {
   CommandReporter& reporter = exec_.dispatcher().reporter();
-  if (command != nullptr) reporter.report_rejected(command->stats_index);
+  if (command != nullptr) reporter.report_rejected(command->index);
   reporter.report_error(std::string_view(error).substr(0, error.find(' ')));
   return error;
 }

@@ -82,9 +82,6 @@ class IndexesScenario final : public TransactionScenario {
   };
 
   [[nodiscard]] bool is_predicted_error(const Reply& reply) const override {
-    if (reply.value.text.find("on every node of the cluster") != std::string::npos) {
-      return context().options.upgrade_from != nullptr;
-    }
     if (reply.value.text.starts_with(search::engine_errors::kDoesNotFit)) {
       QUORIS_REACHED("sim: a transaction queries a failed index");
       return true;

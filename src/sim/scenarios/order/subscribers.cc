@@ -31,9 +31,7 @@ class SubscribersScenario final : public ClientScenario {
     }
   }
 
-  // Older releases send no tallies.
   void audit() override {
-    if (context().options.upgrade_from != nullptr) return;
     is_waiting_ = true;
     world().queue().schedule(kNoticeUs, [this] {
       is_waiting_ = false;

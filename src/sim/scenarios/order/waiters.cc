@@ -172,7 +172,6 @@ class WaiterOrder final : public TransactionScenario {
       server::SharedData* const data =
           machine.node() == nullptr ? nullptr : machine.node()->shared_data();
       if (data == nullptr) continue;
-      if (!data->replication().supports(topology::Feature::wait_turns)) return nullptr;
       if (!data->is_led_here(data->database_of(key))) continue;
       if (primary != nullptr) return nullptr;
       primary = &machine;

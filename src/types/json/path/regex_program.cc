@@ -32,8 +32,7 @@ struct Repetition {
 // Each parsing method returns false for an error. Jumps are relative, so code can be moved.
 class RegexCompiler {
  public:
-  RegexCompiler(std::string_view pattern, bool nests_classes, Budget& budget)
-      : rest_(pattern), nests_classes_(nests_classes), budget_(budget) {}
+  RegexCompiler(std::string_view pattern, Budget& budget) : rest_(pattern), budget_(budget) {}
 
   std::optional<RegexProgram> compile() {
     if (!alternatives() || !rest_.empty() || !is_within_limits()) return std::nullopt;
@@ -254,15 +253,14 @@ class RegexCompiler {
   }
 
   [[nodiscard]] bool is_at_set_operator() const {
-    return nests_classes_ &&
-           (rest_.starts_with("&&") || rest_.starts_with("--") || rest_.starts_with("~~"));
+    return rest_.starts_with("&&") || rest_.starts_with("--") || rest_.starts_with("~~");
   }
 
   // Parses what follows "[".
   bool bracketed(CharacterSet& set) {
     ++depth_;
     const bool is_negated = has_more() && accept("^");
-    while (has_more() && nests_classes_ && accept("-")) set.parts.push_back(range('-', '-'));
+    while (has_more() && accept("-")) set.parts.push_back(range('-', '-'));
     if (set.parts.empty() && accept("]")) set.parts.push_back(range(']', ']'));
     if (!items(set)) return false;
     while (is_at_set_operator()) {
@@ -283,7 +281,7 @@ class RegexCompiler {
       if (is_at_one_of("]") || is_at_set_operator()) return true;
       CharacterSet& part = set.parts.emplace_back();
       if (accept_posix(part)) continue;
-      if (!(nests_classes_ && accept("[") ? bracketed(part) : item(part, true))) return false;
+      if (!(accept("[") ? bracketed(part) : item(part, true))) return false;
     }
     return false;
   }
@@ -354,7 +352,6 @@ class RegexCompiler {
   }
 
   std::string_view rest_;
-  bool nests_classes_;
   Budget& budget_;
   RegexFlags flags_;
   size_t depth_ = 0;
@@ -368,9 +365,7 @@ class RegexCompiler {
 
 std::optional<RegexProgram> compile_regex(std::string_view pattern, Budget& budget) {
   if (!budget.spend(kStepsPerPattern + kStepsPerPatternByte * pattern.size())) return std::nullopt;
-  if (auto program = RegexCompiler(pattern, true, budget).compile()) return program;
-  // In RE2's syntax, which earlier releases had, "[[]" is a class with one bracket.
-  return RegexCompiler(pattern, false, budget).compile();
+  return RegexCompiler(pattern, budget).compile();
 }
 
 }  // namespace quoris::types::json

@@ -90,7 +90,7 @@ void add_group(const StreamGroup& group, size_t part, size_t parts, size_t size,
     hash.add(group.last_id);
     hash.add(static_cast<uint64_t>(group.entries_read));
     for (const auto& [name, consumer] : group.consumers()) {
-      // The active time is left out: replicas that run or ran release 0.1.0 have dropped it.
+      // The active time is left out: stored replicas may have dropped it.
       hash.add(name);
       hash.add(static_cast<uint64_t>(consumer.seen_ms));
     }

@@ -25,8 +25,7 @@
 // (modulo 2^64 all three). Each run begins with id 0-0 and time 0.
 //
 // The time of a `consumer` record is both the seen time and the active time. Where they differ, two
-// such records follow each other: the first has the active time, the second the seen time. Release
-// 0.1.0 reads that as two updates and keeps the seen time, so the active time needs no new format.
+// such records follow each other: the first has the active time, the second the seen time.
 //
 // A record says how something is, not what was done: a run of them replayed in order over a stream
 // that already includes some of it gives the right stream. Ordinals are persisted: append only. A

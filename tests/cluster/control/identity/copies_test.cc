@@ -14,7 +14,6 @@ struct CopiedCluster {
   TestNode& original = world.node(2);
 
   CopiedCluster() {
-    world.program = "0.5.0";
     world.start_all();
     settle();
   }

@@ -20,7 +20,6 @@ struct DamagedCluster {
   bool is_in_sync = true;  // at the node that is not the leader
 
   DamagedCluster() {
-    world.program = "0.5.0";
     node.config.partitions = 8;
     world.start_all();
     world.until(

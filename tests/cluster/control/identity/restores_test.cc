@@ -19,7 +19,6 @@ struct SnapshottedVoters {
   std::map<size_t, std::map<std::string, std::string>> snapshots;
 
   SnapshottedVoters() {
-    world.program = "0.6.0";
     world.start_all();
     settle();
     world.advance_ms(2'000);
@@ -209,7 +208,7 @@ TEST_CASE("restores: a quarantine lasts until its marker is deleted", "[control]
   CHECK(cluster.marked_kind(1) == StartMode::Kind::normal);
 }
 
-TEST_CASE("restores: a marker lapses once an older release has run", "[control]") {
+TEST_CASE("restores: a stored marker that names an earlier start lapses", "[control]") {
   fails_with("restore: a marker outlasts a rollback");
   SnapshottedVoters cluster;
   cluster.restart(1);
@@ -219,19 +218,13 @@ TEST_CASE("restores: a marker lapses once an older release has run", "[control]"
   sim::SimDisk& disk = cluster.world.node(1).disk();
   REQUIRE(disk.content("data/quoris.outdated"));
   NodeFile file = read_node_file(disk, kDirectory).value().value();
+  REQUIRE(raft::replace_file(disk, kDirectory, "quoris.outdated",
+                             fmt::format("{:016x}\n", file.tokens.back())));
+  CHECK(cluster.marked_kind(1) == StartMode::Kind::outdated);
   file.tokens.push_back(1);
   REQUIRE(write_node_file(disk, kDirectory, file));
   CHECK(cluster.marked_kind(1) == StartMode::Kind::normal);
   CHECK_FALSE(disk.content("data/quoris.outdated"));
-}
-
-TEST_CASE("restores: a diverged node doesn't start if its marker is ignored", "[control]") {
-  fails_with("restore: an older release starts a diverged node");
-  SnapshottedVoters cluster;
-  cluster.fork_history();
-  cluster.intact.kill();
-  REQUIRE(cluster.intact.disk().remove("data/quoris.diverged"));
-  CHECK_FALSE(cluster.intact.start());
 }
 
 TEST_CASE("restores: both sides of a running fork report it and keep running", "[control]") {
