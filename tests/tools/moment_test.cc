@@ -88,41 +88,51 @@ TEST_CASE("moment: a duration that may mean months is refused", "[restore]") {
 
 TEST_CASE("moment: a time is read as people and programs write it", "[restore]") {
   constexpr int64_t kWantedMs = 1'614'601'800'000;  // 2021-03-01T12:30:00Z
-  constexpr int64_t kNowMs = kWantedMs + 5'400'000;
+  constexpr int64_t kNowMs = kWantedMs + 5'407'000;
   for (const char* text :
-       {"2021-03-01 13:30:00 +0100", "2021-03-01T13:30+01", "2021-03-01 13:30:00 +0100 CET",
-        "2021-03-01 12:30:00 +0000 UTC", "2021/03/01 12:30 utc", "Mon Mar  1 12:30:00 UTC 2021",
+       {"2021-03-01 13:30:00 +0100", "2021-03-01T13:30+01", "2021-03-01 13:30 +01",
+        "20210301T123000Z", "20210301T133000+01:00", "2021-02-28 23:30 -13",
+        "Mon Mar  1 12:30:00 UTC 2021", "Mon Mar 1 01:30:00 PM +01 2021",
         "Mon Mar 1 13:30:00 2021 +0100", "Mon, 01 Mar 2021 12:30:00 GMT",
-        "Mon 2021-03-01 12:30:00 UTC", "March 1, 2021 1:30 pm UTC+1", "12:30 PM UTC",
-        "today at 7:00 -05:30", "yesterday 23:30 +11", "@1614601800", "90 minutes ago", "1h30m ago",
-        "1.5 hours ago", "an hour and 30 min ago", "-5400s"}) {
+        "Mon 2021-03-01 12:30:00 UTC", "12:30 UTC", "12:30 PM UTC", "1:30pm +01",
+        "today 7:00 -05:30", "12:30 am +12", "yesterday 11:30 pm +11", "@1614601800"}) {
     CAPTURE(text);
     CHECK(is_time(text));
     CHECK(parse_time(text, kNowMs) == kWantedMs);
   }
-  for (const char* text : {"12:30",
-                           "12:30 CST",
-                           "12:60 UTC",
-                           "12:30:60 UTC",
-                           "13:30 pm UTC",
-                           "12:30 +01 UTC",
-                           "12:30 +01 +02",
-                           "12:30 +01 ago",
-                           "12:30 +130",
-                           "03/01/2021 12:30 UTC",
-                           "Mar 1 12:30 UTC",
-                           "monday 12:30 UTC",
-                           "Tue 2021-03-01 12:30 UTC",
-                           "2021-03-01 1:30 +01 pm",
-                           "10 minutes",
-                           "10 ago",
-                           " ago",
-                           "1 month ago",
-                           "5 ms ago",
+  CHECK(parse_time("2024-02-29 0:00 UTC", kNowMs) == 1'709'164'800'000);
+}
+
+TEST_CASE("moment: an age counts back from now", "[restore]") {
+  for (const char* text :
+       {"90 minutes ago", "1h30m ago", "1.5 hours ago", "an hour and 30 min ago", "-5400s"}) {
+    CAPTURE(text);
+    CHECK(is_time(text));
+    CHECK(parse_time(text, kStartMs) == kStartMs - 5'400'000);
+  }
+  for (const char* text : {"10 minutes", "10 ago", " ago", "1 month ago", "5 ms ago",
                            "99999999999999999999 days ago"}) {
     CAPTURE(text);
     CHECK_FALSE(is_time(text));
   }
+}
+
+TEST_CASE("moment: a time that is impossible, incomplete or ambiguous is refused", "[restore]") {
+  const auto refuses = [](std::initializer_list<const char*> texts) {
+    for (const char* text : texts) {
+      CAPTURE(text);
+      CHECK_FALSE(is_time(text));
+    }
+  };
+  refuses({"2021-02-29 12:30 UTC", "2021-04-31 12:30 UTC", "2021-13-01 12:30 UTC", "12:60 UTC",
+           "12:30:60 UTC", "13:30 pm UTC", "0:30 am UTC", "Tue 2021-03-01 12:30 UTC"});
+  refuses({"12:3 UTC", "12:30:5 UTC", "20210301T12305Z", "2021-03-112:30Z", "21-03-01 12:30 UTC",
+           "Mon, 01 Mar 21 12:30 UTC", "Mon Mar 1 12:30 UTC 21", "Mon Mar 1 12:30 UTC",
+           "03/01/2021 12:30 UTC", "monday 12:30 UTC", "yesterday 2021-03-01 12:30 UTC"});
+  refuses({"12:30", "12:30 CST", "12:30 NZST", "12:30 UTC+1", "12:30 +01 UTC", "12:30 +01 +02",
+           "12:30 +130", "12:30 +24", "12:30 +01:60", "12:30 +01:", "12:30 +01:00:30"});
+  refuses({"12:30.5 UTC", "12:30:05. UTC", "12:30:05.1.2 UTC", "12:30 +01 ago", "12:30 UTC 5",
+           "12:30 UTC yesterday", "2021-03-01T12:30:05Zx", "Mon Mar 1 12:30 UTC 20210"});
 }
 
 TEST_CASE("moment: the clock counts while versions are ahead of it", "[restore]") {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
-#include <span>
+#include <cstdlib>
+#include <ctime>
 #include <utility>
 
 #include "base/text.h"
@@ -55,16 +55,11 @@ std::string_view take_letters(std::string_view& text) {
   return letters;
 }
 
-// Returns the front of `text` if it has that form, or else "".
-std::string_view take_form(std::string_view& text, std::string_view form) {
-  const std::string_view front = text.substr(0, form.size());
-  if (!has_form(front, form)) return {};
-  text.remove_prefix(front.size());
-  return front;
-}
-
+// Removes the front of `text` if it has that form.
 bool skip_form(std::string_view& text, std::string_view form) {
-  return !take_form(text, form).empty();
+  if (!has_form(text.substr(0, form.size()), form)) return false;
+  text.remove_prefix(form.size());
+  return true;
 }
 
 // Returns false at the end of the text.
@@ -137,127 +132,86 @@ std::string with_separators(std::string text) {
   return text;
 }
 
-// Reads the parts of a date and time in any order, each at most once.
-class DateTimeParser {
- public:
-  explicit DateTimeParser(std::string_view text) : text_(text) {}
+// Removes the zone, which follows the time of day, and returns its offset from UTC in seconds.
+// Abbreviations other than UTC and GMT are refused, because some are ambiguous (CST, IST).
+std::optional<int64_t> remove_zone(std::string& text) {
+  const size_t at = text.find_first_of("+-zug", text.find(':'));
+  if (at == std::string::npos) return std::nullopt;
+  const std::string zone = text.substr(at, text.find(' ', at) - at);
+  text.erase(at, zone.size());
+  if (zone == "z" || zone == "utc" || zone == "gmt") return 0;
+  std::tm calendar{};
+  const bool is_offset = strptime(zone.c_str(), "%z", &calendar) == zone.c_str() + zone.size();
+  if (!is_offset || std::abs(calendar.tm_gmtoff) >= kSecondsPerDay) return std::nullopt;
+  return calendar.tm_gmtoff;
+}
 
-  std::optional<int64_t> parse(int64_t now_ms) {
-    while (skip_separators(text_)) {
-      if (!take_part()) return std::nullopt;
+// Removes the fraction of the seconds, which strptime can't read, and returns its milliseconds.
+int64_t remove_fraction(std::string& text) {
+  std::string_view rest = std::string_view(text).substr(std::min(text.find(':'), text.size()));
+  if (!skip_form(rest, ":00:00")) return 0;
+  const size_t at = text.size() - rest.size();
+  const int64_t fraction_ms = take_fraction(rest, true);
+  text.erase(at, text.size() - rest.size() - at);
+  return fraction_ms;
+}
+
+// Separates words by one space, and pads days and hours as strftime does: "mar 01 09:30".
+std::string with_padding(std::string_view text) {
+  std::string padded;
+  while (skip_separators(text)) {
+    const std::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(word.size());
+    if (!padded.empty()) padded += ' ';
+    if (has_form(word.substr(0, word.find(':')), "0")) padded += '0';
+    padded += word;
+  }
+  return padded;
+}
+
+// Returns the text's time as if it were in UTC. The date defaults to that of `default_day`.
+// strptime accepts 31 February, a wrong weekday, missing digits and trailing text, so the result
+// counts only if the same pattern prints it as the text again.
+std::optional<std::time_t> match_pattern(const std::string& text, const std::string& pattern,
+                                         std::time_t default_day) {
+  std::tm calendar = fmt::gmtime(default_day);
+  calendar.tm_sec = 0;
+  if (strptime(text.c_str(), pattern.c_str(), &calendar) == nullptr) return std::nullopt;
+  const std::time_t seconds = timegm(&calendar);
+  std::array<char, 64> printed = {};
+  const size_t size = std::strftime(printed.data(), printed.size(), pattern.c_str(), &calendar);
+  if (!equals_ignoring_case({printed.data(), size}, text)) return std::nullopt;
+  return seconds;
+}
+
+std::optional<int64_t> parse_date_time(std::string text, int64_t now_ms) {
+  // The patterns describe lower-case text without its zone and fraction. {} is a time of day.
+  constexpr std::array kDates = {
+      "%Y-%m-%dt{}",      // ISO 8601
+      "%Y-%m-%d {}",      // RFC 3339
+      "%a %Y-%m-%d {}",   // systemd
+      "%a %b %d {} %Y",   // date, git
+      "%a, %d %b %Y {}",  // HTTP, mail
+      "{}",
+      "today {}",
+      "yesterday {}",
+  };
+  constexpr std::array kTimesOfDay = {"%H:%M", "%H:%M:%S", "%I:%M %p", "%I:%M:%S %p", "%I:%M%p"};
+  const std::optional<int64_t> offset_s = remove_zone(text);
+  if (!offset_s) return std::nullopt;
+  const int64_t fraction_ms = remove_fraction(text);
+  text = with_padding(text);
+  const std::time_t default_day =
+      now_ms / kMsPerSecond + *offset_s - (text.starts_with("yesterday") ? kSecondsPerDay : 0);
+  for (const char* date : kDates) {
+    for (const char* time_of_day : kTimesOfDay) {
+      const std::string pattern = fmt::format(fmt::runtime(date), time_of_day);
+      if (const std::optional<std::time_t> local_s = match_pattern(text, pattern, default_day))
+        return (*local_s - *offset_s) * kMsPerSecond + fraction_ms;
     }
-    if (!time_of_day_ms_ || (!offset_ms_ && !is_utc_)) return std::nullopt;
-    const std::optional<int64_t> days = days_since_1970(now_ms + offset_ms_.value_or(0));
-    if (!days) return std::nullopt;
-    return *days * kDayMs + *time_of_day_ms_ - offset_ms_.value_or(0);
   }
-
- private:
-  using Field = std::optional<int64_t>;
-
-  static constexpr int64_t kDayMs = kSecondsPerDay * kMsPerSecond;
-  static constexpr auto kMonths = std::to_array<std::string_view>(
-      {"january", "february", "march", "april", "may", "june", "july", "august", "september",
-       "october", "november", "december"});
-  static constexpr auto kWeekdays = std::to_array<std::string_view>(
-      {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"});
-
-  static bool set_once(Field& field, int64_t value) { return !std::exchange(field, value); }
-
-  static Field index_of(std::string_view word, std::span<const std::string_view> names) {
-    const auto found = std::ranges::find_if(names, [word](std::string_view name) {
-      return word.size() >= 3 && name.starts_with(word);
-    });
-    return found == names.end() ? std::nullopt : Field(found - names.begin());
-  }
-
-  bool take_part() {
-    if (skip_form(text_, "+")) return take_offset(1);
-    if (skip_form(text_, "-")) return take_offset(-1);
-    const std::string_view digits = take_digits(text_);
-    if (digits.empty()) return take_word(take_letters(text_));
-    if (digits.size() == 4) return set_once(year_, number_of(digits)) && take_month_and_day();
-    if (digits.size() > 2) return false;
-    return text_.starts_with(':') ? take_clock(number_of(digits))
-                                  : set_once(day_, number_of(digits));
-  }
-
-  bool take_month_and_day() {
-    const std::string_view date = take_form(text_, text_.starts_with('/') ? "/00/00" : "-00-00");
-    if (date.empty()) return text_.empty() || text_.starts_with(' ') || text_.starts_with(',');
-    skip_form(text_, "t");
-    return set_once(month_, number_of(date.substr(1, 2))) &&
-           set_once(day_, number_of(date.substr(4)));
-  }
-
-  // Reads ":30". Leaves anything else, which then fails as an unknown part.
-  Field take_sixtieths() {
-    if (!has_form(text_.substr(0, 3), ":00") || text_[1] > '5' ||
-        has_form(text_.substr(0, 4), ":000"))
-      return std::nullopt;
-    return number_of(take_form(text_, ":00").substr(1));
-  }
-
-  bool take_clock(int64_t hours) {
-    const Field minutes = take_sixtieths();
-    const Field seconds = take_sixtieths();
-    const int64_t rest_ms = seconds ? *seconds * kMsPerSecond + take_fraction(text_, true) : 0;
-    skip_separators(text_);
-    if (const bool is_pm = skip_form(text_, "pm"); is_pm || skip_form(text_, "am")) {
-      if (hours < 1 || hours > 12) return false;
-      hours = hours % 12 + (is_pm ? 12 : 0);
-    }
-    return minutes && hours < 24 &&
-           set_once(time_of_day_ms_, (60 * hours + *minutes) * kMsPerMinute + rest_ms);
-  }
-
-  // "1", "01", "0100" or "01:00".
-  bool take_offset(int64_t sign) {
-    const std::string_view digits = take_digits(text_);
-    if (!time_of_day_ms_ || digits.empty() || digits.size() == 3 || digits.size() > 4) return false;
-    const int64_t hours = number_of(digits.substr(0, 2));
-    const int64_t minutes =
-        digits.size() == 4 ? number_of(digits.substr(2)) : take_sixtieths().value_or(0);
-    return hours < 24 && minutes < 60 &&
-           set_once(offset_ms_, sign * (60 * hours + minutes) * kMsPerMinute);
-  }
-
-  bool take_word(std::string_view word) {
-    if (word == "z" || word == "utc" || word == "gmt") {
-      return offset_ms_.value_or(0) == 0 && !std::exchange(is_utc_, true);
-    }
-    if (word == "today" || word == "yesterday") return set_once(days_ago_, word == "today" ? 0 : 1);
-    if (const Field month = index_of(word, kMonths)) return set_once(month_, *month + 1);
-    if (const Field weekday = index_of(word, kWeekdays)) return set_once(weekday_, *weekday);
-    // A zone's abbreviation is ambiguous (CST, IST), so it may only follow its offset.
-    const bool is_zone_name =
-        offset_ms_ && year_ && text_.empty() && word.size() >= 3 && word.size() <= 4;
-    return word == "at" || is_zone_name;
-  }
-
-  [[nodiscard]] Field days_since_1970(int64_t local_now_ms) const {
-    if (!year_ && !month_ && !day_ && !weekday_)
-      return local_now_ms / kDayMs - days_ago_.value_or(0);
-    if (!year_ || !month_ || !day_ || days_ago_) return std::nullopt;
-    const std::chrono::year_month_day date{std::chrono::year(static_cast<int>(*year_)),
-                                           std::chrono::month(static_cast<unsigned>(*month_)),
-                                           std::chrono::day(static_cast<unsigned>(*day_))};
-    if (!date.ok()) return std::nullopt;
-    const std::chrono::sys_days days(date);
-    if (weekday_ && *weekday_ != std::chrono::weekday(days).c_encoding()) return std::nullopt;
-    return days.time_since_epoch().count();
-  }
-
-  std::string_view text_;
-  Field year_;
-  Field month_;
-  Field day_;
-  Field weekday_;
-  Field days_ago_;
-  Field time_of_day_ms_;
-  Field offset_ms_;
-  bool is_utc_ = false;
-};
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -267,7 +221,7 @@ std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms) {
   const std::optional<int64_t> age_ms = parse_age(lowered);
   if (age_ms && has_ambiguous_unit(text)) return std::nullopt;
   const std::optional<int64_t> time_ms =
-      age_ms ? now_ms - *age_ms : DateTimeParser(lowered).parse(now_ms);
+      age_ms ? now_ms - *age_ms : parse_date_time(lowered, now_ms);
   return time_ms && *time_ms >= 0 ? time_ms : std::nullopt;
 }
 

@@ -12,8 +12,8 @@ inline constexpr std::string_view kTimeForms =
     "a time with a zone ('2026-03-01 13:30:05 +01:00', '12:30 UTC'), an age ('10 minutes ago') or "
     "Unix seconds";
 
-// Returns milliseconds since 1970. Takes a Unix time, an age, or a time of day with a zone. The
-// date is year-month-day, has a month's name, is "yesterday", or is today in that zone.
+// Returns milliseconds since 1970. Takes a Unix time, an age, or a time with a zone, in the forms
+// that docs/backup.md lists. Without a date, the day is today in that zone.
 // A time without a zone is refused, because the server and the operator may mean different zones.
 [[nodiscard]] std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms);
 
