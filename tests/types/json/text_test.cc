@@ -49,11 +49,10 @@ TEST_CASE("json text: numbers keep their kind and print with the fewest digits",
         "[100.0,1.5,1.8446744073709552e19,-9.223372036854776e18]");
 }
 
-TEST_CASE("json text: simdjson's tape and its public interface give the same values", "[json]") {
-  const auto access = GENERATE(SimdjsonAccess::fastest, SimdjsonAccess::public_interface);
-  const auto quickly = [access](const std::string& text) {
+TEST_CASE("json text: the fast path reads every kind of value, within its limits", "[json]") {
+  const auto quickly = [](const std::string& text) {
     Builder builder;
-    return parse_json_quickly(text, builder, access) ? printed(builder) : "refused";
+    return parse_json_quickly(text, builder) ? printed(builder) : "refused";
   };
   const std::string deepest = std::string(kDepthMax, '[') + std::string(kDepthMax, ']');
   for (const std::string& same : std::initializer_list<std::string>{

@@ -45,7 +45,7 @@ class Builder {
     return true;
   }
 
-  void close(Kind kind);
+  [[gnu::noinline]] void close(Kind kind);
 
   // Parsers stop when this is true. Open containers count a few bytes more than they will have.
   [[nodiscard]] bool is_too_large() const {

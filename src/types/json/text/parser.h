@@ -15,13 +15,9 @@ namespace quoris::types::json {
 [[nodiscard]] std::optional<std::string> parse_json(std::string_view text, Builder& out,
                                                     Breath& breath, MemoryGuard* memory = nullptr);
 
-// How simdjson's result is read. Both give the same value.
-enum class SimdjsonAccess : uint8_t { fastest, public_interface };
-
 // The fast path of parse_json(), through simdjson. It returns false for an error, for an integer
 // beyond 64 bits, and for a text that is too long to be parsed without a pause.
-[[nodiscard]] bool parse_json_quickly(std::string_view text, Builder& out,
-                                      SimdjsonAccess access = SimdjsonAccess::fastest);
+[[nodiscard]] bool parse_json_quickly(std::string_view text, Builder& out);
 
 enum class CborResult : uint8_t { parsed, malformed, beyond_limits };
 

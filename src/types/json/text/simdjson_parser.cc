@@ -13,78 +13,17 @@ constexpr size_t kQuickBytesMax = size_t{8} << 20;
 // A number of three characters and its comma can take nine bytes.
 static_assert(3 * kQuickBytesMax <= kDocumentBytesMax);
 
-// The tape is internal to simdjson, so it is read only with the versions of Debian 12 and 13.
-constexpr bool kIsTapeTested =
-    simdjson::SIMDJSON_VERSION_MAJOR == 3 &&
-    (simdjson::SIMDJSON_VERSION_MINOR == 0 || simdjson::SIMDJSON_VERSION_MINOR == 12);
+// Both are flattened, so that a scalar costs no call even where the unity build limits inlining.
+[[gnu::flatten, gnu::noinline]] bool build_array(simdjson::dom::array array, Builder& out);
+[[gnu::flatten, gnu::noinline]] bool build_object(simdjson::dom::object object, Builder& out);
 
-// simdjson's result is a tape of words, each with a character for its type and a payload. Reading
-// the tape in order is about twice as fast as its DOM interface. Source: simdjson's doc/tape.md.
-template <class Document>
-bool build_from_tape(const Document& document, Builder& out) {
-  constexpr unsigned kPayloadBits = 56;
-  for (const uint64_t* word = document.tape.get() + 1;; ++word) {
-    switch (static_cast<char>(*word >> kPayloadBits)) {
-      case '"': {
-        const uint8_t* const at = &document.string_buf[*word % (uint64_t{1} << kPayloadBits)];
-        uint32_t size = 0;
-        std::memcpy(&size, at, sizeof size);
-        out.string({reinterpret_cast<const char*>(at) + sizeof size, size});
-        break;
-      }
-      case 'l':
-        out.number(static_cast<int64_t>(*++word));
-        break;
-      case 'u':
-        out.unsigned_number(*++word);
-        break;
-      case 'd':
-        out.number(std::bit_cast<double>(*++word));
-        break;
-      case 't':
-        out.boolean(true);
-        break;
-      case 'f':
-        out.boolean(false);
-        break;
-      case 'n':
-        out.null();
-        break;
-      case '[':
-      case '{':
-        if (!out.open()) return false;
-        break;
-      case ']':
-        out.close(Kind::array);
-        break;
-      case '}':
-        out.close(Kind::object);
-        break;
-      default:  // the end
-        return true;
-    }
-  }
-}
-
-// Builder::open() limits the depth of the recursion.
-bool build_from_dom(simdjson::dom::element element, Builder& out) {
+bool build_value(simdjson::dom::element element, Builder& out) {
   using Type = simdjson::dom::element_type;
   switch (element.type()) {
     case Type::ARRAY:
-      if (!out.open()) return false;
-      for (const simdjson::dom::element item : simdjson::dom::array(element)) {
-        if (!build_from_dom(item, out)) return false;
-      }
-      out.close(Kind::array);
-      return true;
+      return build_array(element.get_array().value_unsafe(), out);
     case Type::OBJECT:
-      if (!out.open()) return false;
-      for (const simdjson::dom::key_value_pair member : simdjson::dom::object(element)) {
-        out.string(member.key);
-        if (!build_from_dom(member.value, out)) return false;
-      }
-      out.close(Kind::object);
-      return true;
+      return build_object(element.get_object().value_unsafe(), out);
     case Type::STRING:
       out.string(element.get_string().value_unsafe());
       return true;
@@ -108,27 +47,42 @@ bool build_from_dom(simdjson::dom::element element, Builder& out) {
   }
 }
 
-// A template, so that no internal member is compiled with an untested version.
-template <class Parser>
-bool parse_with(Parser& parser, std::string_view text, Builder& out, SimdjsonAccess access) {
-  simdjson::dom::element root;
-  if (parser.parse(text.data(), text.size()).get(root) != simdjson::SUCCESS) return false;
-  if constexpr (kIsTapeTested) {
-    if (access == SimdjsonAccess::fastest) return build_from_tape(parser.doc, out);
+// Builder::open() limits the depth of the recursion.
+bool build_array(simdjson::dom::array array, Builder& out) {
+  if (!out.open()) return false;
+  for (const simdjson::dom::element item : array) {
+    if (!build_value(item, out)) return false;
   }
-  return build_from_dom(root, out);
+  out.close(Kind::array);
+  return true;
+}
+
+bool build_object(simdjson::dom::object object, Builder& out) {
+  if (!out.open()) return false;
+  for (const simdjson::dom::key_value_pair member : object) {
+    out.string(member.key);
+    if (!build_value(member.value, out)) return false;
+  }
+  out.close(Kind::object);
+  return true;
+}
+
+bool parse_with(simdjson::dom::parser& parser, std::string_view text, Builder& out) {
+  simdjson::dom::element root;
+  return parser.parse(text.data(), text.size()).get(root) == simdjson::SUCCESS &&
+         build_value(root, out);
 }
 
 }  // namespace
 
-bool parse_json_quickly(std::string_view text, Builder& out, SimdjsonAccess access) {
+bool parse_json_quickly(std::string_view text, Builder& out) {
   if (text.empty() || text.size() > kQuickBytesMax) return false;
   // A byte order mark is an error, but newer versions of simdjson skip it.
   if (text.starts_with("\xEF\xBB\xBF")) return false;
   thread_local simdjson::dom::parser reused;
-  if (text.size() <= kReusedParserBytesMax) return parse_with(reused, text, out, access);
+  if (text.size() <= kReusedParserBytesMax) return parse_with(reused, text, out);
   simdjson::dom::parser parser;
-  return parse_with(parser, text, out, access);
+  return parse_with(parser, text, out);
 }
 
 bool is_utf8(std::string_view text) { return simdjson::validate_utf8(text.data(), text.size()); }
