@@ -1,5 +1,6 @@
 #include "access/password.h"
 
+#include <fmt/format.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -10,16 +11,9 @@
 namespace quoris::access {
 
 std::string hash_password(std::string_view password) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
   SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), digest.data());
-  std::string text;
-  text.reserve(kPasswordHashSize);
-  for (const unsigned char byte : digest) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
-  return text;
+  return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
 bool is_password_hash(std::string_view text) {

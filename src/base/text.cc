@@ -453,4 +453,17 @@ std::string quote_for_display(std::string_view bytes) {
   return shown;
 }
 
+std::optional<std::string> decode_percent(std::string_view text) {
+  std::string bytes;
+  for (size_t at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
+    if (text.size() - at < 3 || hex_value(text[at + 1]) < 0 || hex_value(text[at + 2]) < 0)
+      return std::nullopt;
+    bytes += text.substr(0, at);
+    bytes += static_cast<char>(hex_value(text[at + 1]) * 16 + hex_value(text[at + 2]));
+    text.remove_prefix(at + 3);
+  }
+  bytes += text;
+  return bytes;
+}
+
 }  // namespace quoris

@@ -98,4 +98,8 @@ class LineWords {
 // The inverse for one word: quoted, with non-printable bytes as \xHH (as MONITOR shows them).
 [[nodiscard]] std::string quote_for_display(std::string_view bytes);
 
+// Decodes the %HH escapes of a URL (RFC 3986), and leaves '+' as it is. Returns nothing if a '%'
+// isn't followed by two hexadecimal digits.
+[[nodiscard]] std::optional<std::string> decode_percent(std::string_view text);
+
 }  // namespace quoris

@@ -1,8 +1,12 @@
 #include "http/encodings.h"
 
+#include <openssl/evp.h>
+
 #include <algorithm>
+#include <climits>
 #include <cstdint>
 
+#include "base/assert.h"
 #include "base/text.h"
 
 namespace quoris::http {
@@ -12,32 +16,7 @@ namespace {
 constexpr std::string_view kBase64Digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-// -1: it is none.
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char letter = lower(c);
-  return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
-
 }  // namespace
-
-std::optional<std::string> decode_percent(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      bytes += text[i];
-      continue;
-    }
-    if (text.size() - i < 3) return std::nullopt;
-    const int high = hex_digit(text[i + 1]);
-    const int low = hex_digit(text[i + 2]);
-    if (high < 0 || low < 0) return std::nullopt;
-    bytes += static_cast<char>(high * 16 + low);
-    i += 2;
-  }
-  return bytes;
-}
 
 std::string_view take_item(std::string_view& list, char separator) {
   std::string_view item = list.substr(0, list.find(separator));
@@ -59,19 +38,12 @@ std::optional<std::string> query_parameter(std::string_view query, std::string_v
 }
 
 std::string encode_base64(std::string_view bytes) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  while (!bytes.empty()) {
-    const std::string_view group = bytes.substr(0, 3);
-    bytes.remove_prefix(group.size());
-    uint32_t bits = 0;
-    for (size_t i = 0; i < 3; ++i) {
-      bits = bits << 8U | (i < group.size() ? static_cast<unsigned char>(group[i]) : 0U);
-    }
-    for (size_t i = 0; i < 4; ++i) {
-      text += i <= group.size() ? kBase64Digits[bits >> (18 - 6 * i) & 63U] : '=';
-    }
-  }
+  QUORIS_ASSERT(bytes.size() <= INT_MAX / 4 * 3);
+  std::string text((bytes.size() + 2) / 3 * 4, '\0');
+  // OpenSSL appends a zero byte, which falls on the string's own terminator.
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
+                  reinterpret_cast<const unsigned char*>(bytes.data()),
+                  static_cast<int>(bytes.size()));
   return text;
 }
 

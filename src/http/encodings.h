@@ -1,4 +1,4 @@
-// How bytes are written in URLs, and where only text may stand. Pure.
+// Lists in headers, the parameters of a URL, and base64. Pure.
 // Sources: RFC 3986 (percent-encoding), RFC 4648 (base64).
 #pragma once
 
@@ -8,9 +8,6 @@
 
 namespace quoris::http {
 
-// Nothing: a '%' isn't followed by two hexadecimal digits.
-[[nodiscard]] std::optional<std::string> decode_percent(std::string_view text);
-
 // Removes the first item of a list from its front, and returns it without surrounding blanks.
 [[nodiscard]] std::string_view take_item(std::string_view& list, char separator);
 
@@ -19,6 +16,7 @@ namespace quoris::http {
 [[nodiscard]] std::optional<std::string> query_parameter(std::string_view query,
                                                          std::string_view name);
 
+// REQUIRES: the result is under 2 GiB.
 [[nodiscard]] std::string encode_base64(std::string_view bytes);
 
 // Nothing: it isn't base64. The '=' at the end may be missing.

@@ -287,3 +287,9 @@ TEST_CASE("text: joining keeps empty strings", "[base]") {
   CHECK(join_strings(Words{"a"}, ", ") == "a");
   CHECK(join_strings(Words{"", "b", ""}, ", ") == ", b, ");
 }
+
+TEST_CASE("text: a percent escape has two hexadecimal digits and is decoded once", "[base]") {
+  CHECK(decode_percent("a%2Fb%00%fF+") == std::string("a/b\0\xff+", 6));
+  CHECK(decode_percent("%2541") == "%41");
+  for (const char* bad : {"%", "%4", "%4g", "%g4", "%41%"}) CHECK_FALSE(decode_percent(bad));
+}

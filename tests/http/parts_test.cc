@@ -25,7 +25,7 @@ std::string all_bytes() {
   return bytes;
 }
 
-TEST_CASE("http encodings: any bytes come through base64 and percent-encoding", "[http]") {
+TEST_CASE("http encodings: any bytes come through base64, and parameters are decoded", "[http]") {
   for (size_t length = 0; length <= 256; ++length) {
     const std::string bytes = all_bytes().substr(0, length);
     CHECK(decode_base64(encode_base64(bytes)) == bytes);
@@ -34,9 +34,6 @@ TEST_CASE("http encodings: any bytes come through base64 and percent-encoding", 
   CHECK(decode_base64("dXNlcjpwdw") == "user:pw");
   CHECK(!decode_base64("a"));
   CHECK(!decode_base64("ab*="));
-  CHECK(decode_percent("a%2Fb%00%fF+") == std::string("a/b\0\xff+", 6));
-  CHECK(!decode_percent("%4"));
-  CHECK(!decode_percent("%4g"));
   CHECK(query_parameter("a=1&b=x+y%2B&b=2&c", "b") == "x y+");
   CHECK(query_parameter("a=1&c", "c") == "");
   CHECK(!query_parameter("a=1", "b"));

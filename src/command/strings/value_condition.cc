@@ -1,17 +1,14 @@
 #include "command/strings/value_condition.h"
 
+#include <fmt/format.h>
+
 #include "base/hash.h"
 
 namespace quoris::command {
 
 std::string digest_of(const store::Entry& entry) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  constexpr unsigned kBits = 64;
   char scratch[kInt64TextMax + 1];
-  const uint64_t hash = hash_bytes(entry.string().text(scratch), HashSecret());
-  std::string text;
-  for (unsigned shift = kBits; shift > 0; shift -= 4) text += kDigits[hash >> (shift - 4) & 0xF];
-  return text;
+  return fmt::format("{:016x}", hash_bytes(entry.string().text(scratch), HashSecret()));
 }
 
 std::optional<ValueCondition::Kind> ValueCondition::kind_of(std::string_view word) {

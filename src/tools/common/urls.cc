@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "base/text.h"
@@ -30,18 +29,6 @@ std::string_view take_url_part(std::string_view& text, char separator) {
   const std::string_view part = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(part.size() + 1, text.size()));
   return part;
-}
-
-Status decode_url_part(std::string& text) {
-  for (size_t at = text.find('%'); at != std::string::npos; at = text.find('%', at + 1)) {
-    const char* const digits = text.data() + at + 1;
-    uint8_t byte = 0;
-    if (at + 2 >= text.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
-      return url_error("% must be followed by two hexadecimal digits");
-    }
-    text.replace(at, 3, 1, static_cast<char>(byte));
-  }
-  return ok();
 }
 
 Status parse_server_address(std::string text, ServerUrl& url) {
@@ -86,7 +73,9 @@ Status parse_url_parts(std::string_view rest, ServerUrl& url) {
   }
   if (names_database) return url_error("remove the database; this command covers all databases");
   for (std::string* text : {&url.user, &url.password, &url.lone_word}) {
-    if (Status decoded = decode_url_part(*text); !decoded) return decoded;
+    const std::optional<std::string> decoded = decode_percent(*text);
+    if (!decoded) return url_error("% must be followed by two hexadecimal digits");
+    *text = *decoded;
   }
   return parse_server_address(address, url);
 }
