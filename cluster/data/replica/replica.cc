@@ -34,7 +34,32 @@ bool is_flush(const store::Mutation& mutation) {
   return mutation.kind == store::MutationKind::flush;
 }
 
+bool is_transition(Replica::Phase from, Replica::Phase to) {
+  using Phase = Replica::Phase;
+  switch (to) {
+    case Phase::out_of_sync:
+      return from != Phase::out_of_sync;
+    case Phase::resyncing:  // the sender may begin again
+      return from == Phase::out_of_sync || from == Phase::resyncing;
+    case Phase::installing:
+      return from == Phase::resyncing;
+    case Phase::installing_late:
+      return from == Phase::installing || from == Phase::out_of_sync;
+    case Phase::in_sync:
+      return from == Phase::out_of_sync;
+  }
+  return false;
+}
+
 }  // namespace
+
+void Replica::enter(Phase next) {
+  QUORIS_ASSERT(is_transition(phase_, next));
+  QUORIS_ASSERT((resync_ != nullptr) == (next == Phase::resyncing));
+  const bool installs = next == Phase::installing || next == Phase::installing_late;
+  QUORIS_ASSERT((installation_ != nullptr) == installs);
+  phase_ = next;
+}
 
 void Replica::restore(const ReplicaState& state, bool is_truncated) {
   state_ = state;
@@ -67,7 +92,7 @@ void Replica::go_on_installing() {
 
 void Replica::resume_installation(const ReplicaState& target) {
   QUORIS_REACHED("data: a start continues the installation of a resync");
-  is_late_ = true;
+  enter(Phase::installing_late);
   installation_->promise(target, context_.now_ms());
   context_.scheduler().note_work(index_);
 }
@@ -95,13 +120,12 @@ void Replica::persist_state(bool drops_parts) {
 // --- epochs -------------------------------------------------------------------------------------
 
 void Replica::leave_stream(Epoch epoch) {
-  leave_resync();
+  leave_sync();
   mismatch_.reset();
   fetch_source_.reset();
   successor_due_us_ = 0;
   awaits_room_ = false;
   epoch_ = epoch;
-  is_in_sync_ = false;
   resync_sender_.begin_epoch(epoch);
   ++request_;
   tries_ = 0;
@@ -115,25 +139,39 @@ void Replica::give_way_to(NodeNumber successor) {
 void Replica::give_up_installation() {
   installation_->abandon();
   installation_.reset();
-  is_late_ = false;
+  enter(Phase::out_of_sync);
 }
 
 // Abandons the resync. An installation that is already committed still runs to its end.
 void Replica::leave_resync() {
-  if (resync_ != nullptr) QUORIS_REACHED("data: a resync is abandoned");
-  resync_.reset();
+  if (phase_ == Phase::resyncing) {
+    QUORIS_REACHED("data: a resync is abandoned");
+    resync_.reset();
+    enter(Phase::out_of_sync);
+  }
   tombstones_.reset();
   next_results_.reset();
   deferred_changes_.reset();
   if (!is_installing()) context_.incoming_memory().end_resync(index_);
-  if (installation_ == nullptr) return;
-  is_late_ = installation_->is_promised();
-  if (!is_late_) give_up_installation();
+  if (phase_ != Phase::installing) return;
+  if (installation_->is_promised()) return enter(Phase::installing_late);
+  give_up_installation();
+}
+
+// Stops following the primary, whether by its changes or by a resync.
+void Replica::leave_sync() {
+  leave_resync();
+  if (is_in_sync()) enter(Phase::out_of_sync);
+}
+
+// Ends a successful resync. Data that a takeover has fetched is from an earlier epoch.
+void Replica::enter_sync_if_current() {
+  if (state_.position.synced == epoch_) enter(Phase::in_sync);
+  note_repaired();
 }
 
 void Replica::report_position(NodeNumber primary) {
-  leave_resync();
-  is_in_sync_ = false;
+  leave_sync();
   ++request_;
   if (is_installing()) return;             // tick() reports the position after the installation
   if (primary == context_.self()) return;  // this node's takeover chooses another replica to copy
@@ -154,7 +192,7 @@ void Replica::report_position(NodeNumber primary) {
 void Replica::tick(NodeNumber primary) {
   resolve_mismatch(primary);
   // While the link is down, the last position report is still queued, so don't repeat it.
-  if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
+  if (is_in_sync() || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
   // The answer may be queued behind a large item. Another report would make that answer obsolete,
   // and so on for ever if the answer is large too.
   if (context_.peers().is_receiving(primary)) {
@@ -202,8 +240,7 @@ void Replica::fork_from(const Replica& parent) {
 
 void Replica::begin_epoch(Epoch epoch) {
   // Cancel any unfinished resync, which would replace the data that this epoch begins with.
-  leave_resync();
-  QUORIS_ASSERT(installation_ == nullptr);
+  leave_sync();
   end_memory_wait();
   const bool was_partial = state_.completeness == Completeness::partial;
   if (was_partial) results_.lose();
@@ -212,7 +249,7 @@ void Replica::begin_epoch(Epoch epoch) {
   state_.repair();
   ++generation_;
   logged_ = 0;
-  is_in_sync_ = true;
+  enter(Phase::in_sync);
   persist_state(was_partial);
 }
 
@@ -227,7 +264,7 @@ uint64_t Replica::begin_fetch(NodeNumber source) {
 // --- changes ------------------------------------------------------------------------------------
 
 uint64_t Replica::add_own(std::string_view batch) {
-  QUORIS_INVARIANT(is_in_sync_);
+  QUORIS_INVARIANT(is_in_sync());
   QUORIS_INVARIANT(state_.is_complete());
   QUORIS_INVARIANT(state_.position.synced == epoch_);
   ++state_.position.count;
@@ -291,24 +328,23 @@ bool Replica::take(NodeNumber sender, Epoch of, uint64_t count, const std::strin
 // stops applying changes until there is room (see tick()), and the primary continues without it.
 bool Replica::is_held_up() {
   if (installation_ != nullptr || context_.log_progress().room() > 0) return false;
-  leave_resync();
-  is_in_sync_ = false;
+  leave_sync();
   ++request_;
   return true;
 }
 
 void Replica::on_change(Change&& change, NodeNumber primary) {
-  if (is_late_ || is_held_up()) return;
-  if (resync_ != nullptr) return change_in_resync(change, primary);
-  if (installation_ != nullptr || deferred_changes_ != nullptr)
+  if (phase_ == Phase::installing_late || is_held_up()) return;
+  if (phase_ == Phase::resyncing) return change_in_resync(change, primary);
+  if (phase_ == Phase::installing || deferred_changes_ != nullptr)
     return defer_change(std::move(change), primary);
   if (QUORIS_FAULT_POINT("data: a replica drops out of sync")) return report_position(primary);
   take_next(std::move(change), primary);
 }
 
 void Replica::take_next(Change&& change, NodeNumber primary) {
-  const bool takes = is_in_sync_ || (state_.completeness != Completeness::partial &&
-                                     QUORIS_PLANTED("data: a copy out of line takes changes"));
+  const bool takes = is_in_sync() || (state_.completeness != Completeness::partial &&
+                                      QUORIS_PLANTED("data: a copy out of line takes changes"));
   if (!takes || change.count <= state_.position.count) return;
   const bool has_gap = change.count != state_.position.count + 1;
   SharedBytes large;
@@ -327,7 +363,7 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 
 void Replica::on_changes_dropped(NodeNumber primary) {
   if (installation_ == nullptr && deferred_changes_ == nullptr) return report_position(primary);
-  if (!is_late_) deferred_changes().end_with_gap();
+  if (phase_ != Phase::installing_late) deferred_changes().end_with_gap();
 }
 
 DeferredChanges& Replica::deferred_changes() {
@@ -395,7 +431,7 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
 // --- resync --------------------------------------------------------------------------------------
 
 bool Replica::awaits(Epoch epoch, uint64_t request) const {
-  return epoch == epoch_ && (request & ~PositionReport::kFlags) == request_ && !is_in_sync_;
+  return epoch == epoch_ && (request & ~PositionReport::kFlags) == request_ && !is_in_sync();
 }
 
 void Replica::on_tail(const TailChange& change, NodeNumber sender) {
@@ -412,6 +448,7 @@ void Replica::on_tail(const TailChange& change, NodeNumber sender) {
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {
   resync_ = std::make_unique<Resync>(count, bits);
+  enter(Phase::resyncing);
   // Estimate the average leaf size: a leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
   // Reserve space only with one database. With several, the keys' distribution is unknown.
@@ -567,7 +604,7 @@ void Replica::note_damaged(const std::vector<std::string>& keys) {
 }
 
 void Replica::resolve_mismatch(NodeNumber primary) {
-  if (!mismatch_ || !is_in_sync_ || deferred_changes_ != nullptr) return;
+  if (!mismatch_ || !is_in_sync() || deferred_changes_ != nullptr) return;
   const bool has_grace = mismatch_->since_us != 0;
   if (has_grace && context_.now_us() < mismatch_->since_us + member::timing().mismatch_grace_us)
     return;
@@ -637,8 +674,7 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
     return false;
   }
   arrive();
-  is_in_sync_ = state_.position.synced == epoch_;
-  note_repaired();
+  enter_sync_if_current();
   return true;
 }
 
@@ -653,7 +689,7 @@ void Replica::on_logged(uint64_t generation, uint64_t count, bool is_state_recor
 std::optional<uint64_t> Replica::acknowledged() const {
   const bool is_safe =
       is_state_durable_ || QUORIS_PLANTED("data: an epoch is acknowledged before it is kept");
-  if (!is_in_sync_ || state_.position.synced != epoch_ || !is_safe) return std::nullopt;
+  if (!is_in_sync() || state_.position.synced != epoch_ || !is_safe) return std::nullopt;
   if (deferred_changes_ != nullptr && deferred_changes_->bytes() > kDeferredBytesInSync)
     return std::nullopt;
   QUORIS_INVARIANT(state_.is_complete());

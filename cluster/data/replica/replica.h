@@ -7,6 +7,11 @@
 // replica is partial, that data is staged and installed at the end (installation.h), because the
 // old data may hold the last copy of an acknowledged write.
 //
+//   in_sync <--> out_of_sync --> resyncing --> installing --> installing_late
+//
+// A resync or an installation always ends in `out_of_sync`, from which a successful one goes on to
+// `in_sync` at once. A start may also find an installation to finish.
+//
 // Invariants: the persisted state matches the data, also after a crash. The on_* functions validate
 // all that a peer sends except the data itself, and ignore messages of other requests.
 // docs/internals/protocol.md, "Changes", and repair.md, "Resync".
@@ -29,6 +34,16 @@ namespace quoris::data {
 
 class Replica {
  public:
+  enum class Phase : uint8_t {
+    out_of_sync,  // reports its position, and may be receiving the tail
+    resyncing,    // compares its data with the sender's, and receives what differs
+    installing,   // replaces its data with what it has staged; the primary's changes are queued
+    // Finishes a committed installation that began in an earlier epoch or before a restart. That
+    // won't bring the replica in sync, so the primary's changes are ignored.
+    installing_late,
+    in_sync,  // follows the primary's changes, perhaps behind some that are still queued
+  };
+
   Replica(Context& context, PartitionIndex index)
       : context_(context),
         index_(index),
@@ -56,27 +71,27 @@ class Replica {
   }
 
   // Returns true if the replica follows the primary's change stream in the current epoch.
-  [[nodiscard]] bool is_in_sync() const { return is_in_sync_; }
+  [[nodiscard]] bool is_in_sync() const { return phase_ == Phase::in_sync; }
 
   // Returns true if the replica is in sync and has applied exactly `count` changes.
   [[nodiscard]] bool is_at(uint64_t count) const {
-    return is_in_sync_ && deferred_changes_ == nullptr && count == state_.position.count;
+    return is_in_sync() && deferred_changes_ == nullptr && count == state_.position.count;
   }
 
   // Returns true while the replica is receiving or installing a resync.
-  [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
+  [[nodiscard]] bool is_resyncing() const { return phase_ != Phase::out_of_sync && !is_in_sync(); }
 
   // Returns the share of the primary's data that is known to be here, from 0 to 1.
   [[nodiscard]] double received_share() const {
     if (resync_ != nullptr) return resync_->covered.share();
-    return is_in_sync_ || installation_ != nullptr ? 1 : 0;
+    return is_in_sync() || installation_ != nullptr ? 1 : 0;
   }
 
   // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
   // resync writes to it directly instead of staging the data.
   [[nodiscard]] bool applies_changes() const {
     if (resync_ != nullptr) return !resync_->keeps_old_data && resync_->staged->empty();
-    return is_in_sync_ && installation_ == nullptr && deferred_changes_ == nullptr;
+    return is_in_sync() && deferred_changes_ == nullptr;
   }
 
   // --- epochs -----------------------------------------------------------------------------------
@@ -216,6 +231,10 @@ class Replica {
     uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
   };
 
+  // REQUIRES: the diagram above has this transition, and `resync_` and `installation_` are as the
+  // new phase needs them.
+  void enter(Phase next);
+
   [[nodiscard]] bool has_descent_work() const {
     return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
   }
@@ -260,6 +279,8 @@ class Replica {
   void repair(NodeNumber primary, Divergence divergence);
   void note_repaired();
   void leave_resync();
+  void leave_sync();
+  void enter_sync_if_current();
   void give_up_installation();
   void go_on_installing();
   void resume_installation(const ReplicaState& target);
@@ -269,8 +290,7 @@ class Replica {
   Context& context_;
   PartitionIndex index_;
   Divergence divergence_ = Divergence::none;
-  bool is_in_sync_ = false;
-  bool is_late_ = false;  // the installation began in an earlier epoch or before a restart
+  Phase phase_ = Phase::out_of_sync;
   bool is_state_durable_ = false;
   unsigned tries_ = 0;
   Epoch epoch_{0};
@@ -279,8 +299,8 @@ class Replica {
   uint64_t logged_ = 0;
   ReplicaState state_;
   ResultTable results_;
-  std::unique_ptr<Resync> resync_;
-  std::unique_ptr<Installation> installation_;
+  std::unique_ptr<Resync> resync_;              // set in the phase `resyncing`
+  std::unique_ptr<Installation> installation_;  // set in both phases of installing
   // Changes that wait until a resync is installed, and later changes queued behind them.
   std::unique_ptr<DeferredChanges> deferred_changes_;  // null if there are none
   ResyncSender resync_sender_;

@@ -31,7 +31,7 @@ bool Replica::admits_change(NodeNumber sender, Epoch epoch, uint64_t bytes) {
   if (!is_wanted) return false;
   if (context_.incoming_memory().take({.sender = sender, .bytes = bytes})) return true;
   // A primary that has begun its epoch ignores what is left of a fetch.
-  if (!is_in_sync_ || !context_.is_primary(index_)) stop_for_memory(sender);
+  if (!is_in_sync() || !context_.is_primary(index_)) stop_for_memory(sender);
   return false;
 }
 

@@ -111,6 +111,8 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
   if (resync_ != nullptr && !message.is_empty) staged = std::move(resync_->staged);
   if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
   resync_.reset();
+  const bool is_large = staged != nullptr && !staged->is_small();
+  if (phase_ == Phase::resyncing && !is_large) enter(Phase::out_of_sync);
   const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
   // A replica has diverged if it kept writing as the primary after it had been replaced.
   const bool ran_alone =
@@ -120,7 +122,7 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
     context_.hint_delivery().note_given_up(index_, message.is_empty ? nullptr : &first_batches,
                                            tombstones.value_or(TombstoneSet()));
   }
-  if (staged != nullptr && !staged->is_small()) {
+  if (is_large) {
     // Keep the old tombstones too, because the old data stays valid until the installation commits.
     replica_store.begin();
     if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
@@ -128,6 +130,7 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
     if (ran_alone || state_.completeness == Completeness::partial) tombstones_ = tombstones;
     installation_ = std::make_unique<Installation>(replica_store, context_.staging(), index_,
                                                    target, std::move(staged));
+    enter(Phase::installing);
     context_.scheduler().note_work(index_);
     return false;
   }
@@ -166,7 +169,7 @@ void Replica::arrive() {
 bool Replica::may_shrink() const {
   if (installation_ != nullptr) return installation_->has_removals();
   const bool is_new = state_.position == Position();
-  return !is_in_sync_ && !is_new && !context_.replica_store().is_empty(index_);
+  return !is_in_sync() && !is_new && !context_.replica_store().is_empty(index_);
 }
 
 Replica::Worked Replica::continue_installation(NodeNumber primary) {
@@ -190,19 +193,21 @@ Replica::Worked Replica::continue_installation(NodeNumber primary) {
     // A batch has fewer keys than bytes, so a turn can take several under a small limit.
     return {.lookups = std::clamp<size_t>(context_.staging().limit(), 1, kLookupsPerBatch)};
   }
-  if (!std::exchange(installation_, nullptr)->is_promised()) {
+  const bool was_committed = std::exchange(installation_, nullptr)->is_promised();
+  const bool was_late = phase_ == Phase::installing_late;
+  enter(Phase::out_of_sync);
+  if (!was_committed) {
     retry_later();
     return {.lookups = kLookupsPerBatch};
   }
   if (progress == Installation::State::through) arrive();
   // Old data doesn't bring the replica in sync; tick() or the takeover continues from here.
-  if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
+  if (was_late) return {.lookups = kLookupsPerBatch};
   if (progress == Installation::State::failed) {
     report_position(primary);
     return {.lookups = kLookupsPerBatch};
   }
-  is_in_sync_ = state_.position.synced == epoch_;
-  note_repaired();
+  enter_sync_if_current();
   return {.lookups = kLookupsPerBatch, .has_become_in_sync = true};
 }
 

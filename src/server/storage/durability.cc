@@ -54,6 +54,22 @@ bool removes(const store::Mutation& mutation) {
          mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::swap;
 }
 
+bool is_transition(Durability::Phase from, Durability::Phase to) {
+  using Phase = Durability::Phase;
+  switch (from) {
+    case Phase::unloaded:
+      return to == Phase::loading;
+    case Phase::loading:
+    case Phase::closing_log:
+      return to == Phase::unlogged;
+    case Phase::unlogged:
+      return to == Phase::logging;
+    case Phase::logging:
+      return to == Phase::closing_log;
+  }
+  return false;
+}
+
 }  // namespace
 
 Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDirectory* directory)
@@ -66,6 +82,13 @@ Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDire
       saving_(runtime, storage, *this) {}
 
 Durability::~Durability() = default;
+
+void Durability::enter(Phase next) {
+  QUORIS_ASSERT(is_transition(phase_, next));
+  QUORIS_ASSERT((recovery_ != nullptr) == (next == Phase::loading));
+  QUORIS_ASSERT((log_ != nullptr) == (next >= Phase::logging));
+  phase_ = next;
+}
 
 // --- the start ----------------------------------------------------------------------------------
 
@@ -81,6 +104,7 @@ void Durability::start() {
                             .same_boot = directory_->is_same_boot()};
   storage_.owner().prepare(options);
   recovery_ = std::make_unique<Recovery>(runtime_.env().disk, storage_.store(), std::move(options));
+  enter(Phase::loading);
   update_gate();
   load_slice();
 }
@@ -132,6 +156,7 @@ void Durability::report_torn_tail(const Recovery::Report& report) {
 void Durability::end_loading() {
   report_ = recovery_->report();
   recovery_.reset();
+  enter(Phase::unlogged);
   update_gate();
   const Recovery::Report& report = *report_;
   for (const std::string& dropped : report.dropped) {
@@ -310,7 +335,7 @@ persistence::Recovery::Progress Durability::load_progress() const {
 // --- the log ------------------------------------------------------------------------------------
 
 Status Durability::open_log() {
-  QUORIS_ASSERT(!is_closing_log_);
+  QUORIS_ASSERT(!is_closing_log());
   is_wanted_ = runtime_.values().appendonly;
   update_gate();
   note_format();
@@ -322,6 +347,7 @@ Status Durability::open_log() {
                                 log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
+  enter(Phase::logging);
   limit_log();
   acknowledged_version_ = storage_.store().versions().last();
   update_gate();
@@ -347,11 +373,10 @@ void Durability::limit_log() {
 }
 
 void Durability::close_log_if_unwanted() {
-  if (!log_) return;
-  if (!is_closing_log_) {
+  if (phase_ == Phase::logging) {
     if (runtime_.values().appendonly || saving_.is_running()) return;
     // Clients that go on writing don't keep it open.
-    is_closing_log_ = true;
+    enter(Phase::closing_log);
     storage_.outbox().end_turn();
     storage_.outbox().remove_listener(*this);
     log_->request_sync();
@@ -390,7 +415,7 @@ Status Durability::end_log() {
 }
 
 void Durability::end_closing() {
-  if (!is_closing_log_) return;
+  if (!is_closing_log()) return;
   // On a disk that is full of data that was flushed it would never become idle.
   if (!log_->is_idle() && (!log_->is_stuck() || !is_empty())) return;
   if (const Status ended = end_log(); !ended) {
@@ -402,7 +427,7 @@ void Durability::end_closing() {
     return;  // until the next tick
   }
   log_.reset();
-  is_closing_log_ = false;
+  enter(Phase::unlogged);
   unacknowledged_.clear();
   gives_up_ = false;
   update_gate();
@@ -418,7 +443,7 @@ void Durability::settings_changed() {
   update_gate();
   if (!is_ready()) return;
   note_awaited();
-  if (is_closing_log_) return;  // it is called again
+  if (is_closing_log()) return;  // it is called again
   if (runtime_.values().appendonly && !log_) {
     // What is there already isn't in the log: a snapshot has to begin with it.
     if (!saving_.is_running()) saving_.begin(Saving::Kind::rewrite, {});
@@ -552,7 +577,7 @@ void Durability::on_log_advanced() {
   if (runtime_.is_merging()) storage_.owner().release_replies();
   finish_if_durable();
   // Not from inside the log's own calls.
-  if (is_closing_log_) {
+  if (is_closing_log()) {
     static_cast<void>(runtime_.env().timers.schedule(0, [this] {
       runtime_.refresh_time();
       close_log_if_unwanted();
@@ -616,7 +641,7 @@ Durability::Position Durability::awaited_by_all() const {
 // --- WAITAOF ------------------------------------------------------------------------------------
 
 bool Durability::is_log_complete() const {
-  return log_ && is_wanted_ && !is_closing_log_ && !saving_.has_log_gap();
+  return phase_ == Phase::logging && is_wanted_ && !saving_.has_log_gap();
 }
 
 bool Durability::is_synced() const {

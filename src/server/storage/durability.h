@@ -7,6 +7,10 @@
 // is under which policy): a writer's own batch, and for readers the newest change that they saw. If
 // the disk doesn't take it in time they are told that it is not known to be kept (gives_up()).
 //
+//   unloaded -> loading -> unlogged -> logging -> closing_log
+//                             ^                        |
+//                             +------------------------+
+//
 // Without a data directory (tests of other things) all of this is off: nothing is held.
 // Invariants: while the log is wanted (`appendonly`) acknowledged() never goes back. After a failed
 // recovery nothing is served and nothing in the directory was changed.
@@ -38,6 +42,14 @@ class Storage;
 
 class Durability final : public store::BatchListener, private persistence::LogOwner {
  public:
+  enum class Phase : uint8_t {
+    unloaded,     // before start(), and for ever without a directory
+    loading,      // recovery runs, or has failed
+    unlogged,     // the data is loaded, and changes go to no log
+    logging,      // for `appendonly`, or only beside a snapshot
+    closing_log,  // nothing more is appended, and the log's end is not durable yet
+  };
+
   // `directory` may be null; it outlives this.
   Durability(Runtime& runtime, Storage& storage, persistence::DataDirectory* directory);
   ~Durability() override;
@@ -47,10 +59,10 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // Begins recovery. Called once, when the node can answer; does nothing without a directory.
   void start();
 
-  [[nodiscard]] bool is_loading() const { return recovery_ != nullptr; }
+  [[nodiscard]] bool is_loading() const { return phase_ == Phase::loading; }
 
   // There is a directory, and what it held is loaded.
-  [[nodiscard]] bool is_ready() const { return report_.has_value(); }
+  [[nodiscard]] bool is_ready() const { return phase_ > Phase::loading; }
 
   // Raises the directory's format if the store has key groups, which need no write for that.
   void note_key_groups();
@@ -118,7 +130,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] Status open_log();
   void close_log_if_unwanted();
 
-  [[nodiscard]] bool is_closing_log() const { return is_closing_log_; }
+  [[nodiscard]] bool is_closing_log() const { return phase_ == Phase::closing_log; }
 
   // Number of keys in all databases.
   [[nodiscard]] uint64_t keys() const;
@@ -145,7 +157,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // log that is written beside a snapshot, or that was wanted before and can't be closed as the
   // disk fails.
   [[nodiscard]] Position acknowledged() const {
-    return log_ && is_wanted_ && !is_closing_log_ ? log_->acknowledged() : kThisTurn;
+    return phase_ == Phase::logging && is_wanted_ ? log_->acknowledged() : kThisTurn;
   }
 
   // Something that was executed is not acknowledged: readers may have to wait as well.
@@ -193,6 +205,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void on_log_failed(const Error& error) override;
   void on_log_recovered() override;
 
+  // REQUIRES: the diagram above has this transition.
+  void enter(Phase next);
   // What replies to writes wait for by the settings.
   [[nodiscard]] persistence::Awaited awaited() const;
   void note_awaited();
@@ -233,15 +247,16 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   Runtime& runtime_;
   Storage& storage_;
   persistence::DataDirectory* directory_;
-  std::unique_ptr<persistence::Recovery> recovery_;
+  Phase phase_ = Phase::unloaded;
+  std::unique_ptr<persistence::Recovery> recovery_;  // set while loading
   std::optional<persistence::Recovery::Report> report_;
   int64_t load_began_s_ = 0;
   uint64_t load_began_ns_ = 0;
   std::unique_ptr<persistence::CeilingKeeper> ceiling_;
   persistence::EndMark end_mark_;
   FileWatch files_{runtime_, *this};
-  std::unique_ptr<persistence::AppendLog> log_;
-  persistence::AppendLog::Start log_start_;  // where a log that is opened goes on
+  std::unique_ptr<persistence::AppendLog> log_;  // set while logging, and while it is being closed
+  persistence::AppendLog::Start log_start_;      // where a log that is opened goes on
   persistence::Awaited awaited_least_ = persistence::Awaited::synced;    // since the start
   persistence::Awaited awaited_marked_ = persistence::Awaited::nothing;  // in the directory
   // What the start made of the life before stands in the log, up to here.
@@ -261,7 +276,6 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   bool gives_up_ = false;
   bool turn_has_flush_ = false;
   bool turn_has_batches_ = false;
-  bool is_closing_log_ = false;
   bool is_wanted_ = false;  // the log: `appendonly`
   // `appendonly` was switched off: replies may wait for a position that is no turn's end any more.
   bool was_unwanted_ = false;

@@ -72,7 +72,40 @@ void remove_unnamed_snapshots(Disk& disk, const std::string& directory, const Ma
   }
 }
 
+bool has_writer(Saving::Phase phase) {
+  return phase >= Saving::Phase::starting && phase <= Saving::Phase::closing;
+}
+
+bool is_transition(Saving::Phase from, Saving::Phase to) {
+  using Phase = Saving::Phase;
+  switch (to) {
+    case Phase::idle:
+      return from != Phase::idle;
+    case Phase::awaiting_log:
+      return from == Phase::idle;
+    case Phase::awaiting_room:
+      return has_writer(from) || from == Phase::publishing;
+    case Phase::starting:
+      return from == Phase::awaiting_log || from == Phase::awaiting_room;
+    case Phase::walking:
+      return from == Phase::starting;
+    case Phase::awaiting_sync:
+      return from == Phase::walking;
+    case Phase::closing:
+      return from == Phase::awaiting_sync;
+    case Phase::publishing:
+      return from == Phase::closing;
+  }
+  return false;
+}
+
 }  // namespace
+
+void Saving::enter(Phase next) {
+  QUORIS_ASSERT(is_transition(phase_, next));
+  QUORIS_ASSERT((writer_ != nullptr) == has_writer(next));
+  phase_ = next;
+}
 
 void Saving::begin_with(const Manifest& manifest, const persistence::Recovery::Report& report) {
   manifest_ = manifest;
@@ -104,7 +137,7 @@ void Saving::ensure_restore_point() {
 
 // A flush that follows a finished walk needs that walk's snapshot, which is not a point yet.
 void Saving::note_flush(persistence::LogPosition end) {
-  if (publishing_) {
+  if (is_publishing()) {
     flush_end_ = end;
   } else {
     durability_.retention().note_flush(end);
@@ -112,7 +145,7 @@ void Saving::note_flush(persistence::LogPosition end) {
 }
 
 Status Saving::set_log_end(std::optional<persistence::LogPosition> end) {
-  QUORIS_ASSERT(writer_ == nullptr && !publishing_);
+  QUORIS_ASSERT(writer_ == nullptr && !is_publishing());
   if (manifest_.log_end == end) return ok();
   Manifest changed = manifest_;
   changed.log_end = end;
@@ -152,16 +185,15 @@ Status Saving::begin_anew(persistence::LogPosition end) {
 }
 
 void Saving::begin(Kind kind, Waiter done) {
-  QUORIS_ASSERT(!is_running());
+  enter(Phase::awaiting_log);
   kind_ = kind;
   if (done) waiters_.push_back(std::move(done));
   figures_.running_since_s = runtime_.now_us() / 1'000'000;
-  waits_for_log_ = durability_.is_closing_log();
-  if (!waits_for_log_) begin_walk();
+  if (!durability_.is_closing_log()) begin_walk();
 }
 
 void Saving::log_closed() {
-  if (std::exchange(waits_for_log_, false)) begin_walk();
+  if (phase_ == Phase::awaiting_log) begin_walk();
 }
 
 void Saving::begin_walk() {
@@ -184,7 +216,6 @@ void Saving::begin_walk() {
   changes_before_ = runtime_.stats().keyspace.changes;
   figures_.entries_total = durability_.keys();
   was_empty_ = durability_.is_empty();
-  has_begun_ = false;
   durability_.space().note_snapshot_begun();
   writer_ = std::make_unique<SnapshotWriter>(
       runtime_.env().disk, storage_.store(),
@@ -197,6 +228,7 @@ void Saving::begin_walk() {
                                                  : store::StoreWalk::kPieceBytes,
                               .free_memory = [this] { return storage_.budget().available(); }},
       [this](const Result<SnapshotInfo>& info) { finished(info); });
+  enter(Phase::starting);
   runtime_.log().write(LogLevel::notice, "saving a snapshot of {} keys", figures_.entries_total);
   schedule_slice(0);
 }
@@ -228,8 +260,11 @@ void Saving::log_replica_states() {
 }
 
 void Saving::slice(const TimeShare& share) {
-  if (!writer_) return;
-  if (!std::exchange(has_begun_, true)) log_replica_states();
+  if (phase_ == Phase::starting) {
+    enter(Phase::walking);
+    log_replica_states();
+  }
+  if (phase_ != Phase::walking) return;
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
   const bool is_long = share.is_left(kLongSnapshotSliceNs);
@@ -249,17 +284,19 @@ void Saving::slice(const TimeShare& share) {
 void Saving::end_walk() {
   storage_.outbox().end_turn();
   end_ = durability_.log()->appended();
+  enter(Phase::awaiting_sync);
   durability_.log()->request_sync();
   log_advanced();
 }
 
 void Saving::log_advanced() {
-  if (!end_ || durability_.log()->synced() < *end_ || durability_.log()->is_renewing()) return;
-  writer_->end_at(*std::exchange(end_, std::nullopt));
+  if (phase_ != Phase::awaiting_sync) return;
+  if (durability_.log()->synced() < end_ || durability_.log()->is_renewing()) return;
+  enter(Phase::closing);
+  writer_->end_at(end_);
 }
 
 void Saving::finished(const Result<SnapshotInfo>& info) {
-  end_.reset();
   // The writer calls this as the last thing it does.
   const std::shared_ptr<SnapshotWriter> writer = std::move(writer_);
   static_cast<void>(runtime_.env().timers.schedule(0, [writer] {}));
@@ -270,7 +307,7 @@ void Saving::finished(const Result<SnapshotInfo>& info) {
 // A failed snapshot makes the node refuse writes, which retained files must not cause.
 void Saving::fail(const Error& error) {
   if (error.code != Errc::no_space || !durability_.space().make_room()) return conclude(&error);
-  waits_for_room_ = true;
+  enter(Phase::awaiting_room);
   retry_when_there_is_room();
 }
 
@@ -278,15 +315,16 @@ void Saving::restart_walk() {
   if (!is_walking()) return;
   QUORIS_REACHED("server: a fork restarts a snapshot");
   writer_.reset();
-  waits_for_room_ = true;
+  enter(Phase::awaiting_room);
   retry_when_there_is_room();
 }
 
 void Saving::retry_when_there_is_room() {
   static_cast<void>(runtime_.env().timers.schedule(kRoomPollUs, [this] {
     runtime_.refresh_time();
-    if (waits_for_room_ && durability_.retention().is_removing()) return retry_when_there_is_room();
-    if (std::exchange(waits_for_room_, false)) begin_walk();
+    if (phase_ != Phase::awaiting_room) return;
+    if (durability_.retention().is_removing()) return retry_when_there_is_room();
+    begin_walk();
   }));
 }
 
@@ -323,7 +361,7 @@ Manifest Saving::manifest_with(const SnapshotInfo& info) const {
 }
 
 void Saving::publish(const SnapshotInfo& info) {
-  publishing_ = true;
+  enter(Phase::publishing);
   runtime_.refresh_time();
   const Manifest after = manifest_with(info);
   figures_.last_bytes = info.bytes;
@@ -337,19 +375,21 @@ void Saving::publish(const SnapshotInfo& info) {
         return written;
       },
       [this, after](const Status& written) {
-        publishing_ = false;
         if (written) {
           manifest_ = after;
           if (replaces_lost_files_) lost_before_.reset();
           durability_.retention().adopt(manifest_);
         }
-        if (const auto end = std::exchange(flush_end_, std::nullopt)) note_flush(*end);
+        if (const auto end = std::exchange(flush_end_, std::nullopt)) {
+          durability_.retention().note_flush(*end);
+        }
         if (!written) return fail(written.error());
         conclude(nullptr);
       });
 }
 
 void Saving::conclude(const Error* error) {
+  enter(Phase::idle);
   runtime_.refresh_time();
   const int64_t now_s = runtime_.now_us() / 1'000'000;
   figures_.last_took_s = now_s - figures_.running_since_s;
@@ -396,10 +436,8 @@ void Saving::conclude(const Error* error) {
 // while it can't be written, or is slower than the writers, it would grow without end and nobody
 // would hear that nothing is saved.
 void Saving::give_up_if_stuck() {
-  if (!is_running() || publishing_ || runtime_.values().appendonly) return;
+  if (!is_running() || is_publishing() || runtime_.values().appendonly) return;
   if (durability_.log() == nullptr || durability_.log()->accepts()) return;
-  waits_for_log_ = waits_for_room_ = false;
-  end_.reset();
   writer_.reset();
   const Error error{
       Errc::io,

@@ -11,6 +11,11 @@
 // and a snapshot made then is the only one it names. A snapshot of no data at all needs nothing
 // that stands before it, and on a disk that is short of space none keeps an older one.
 //
+//   idle -> awaiting_log -> starting -> walking -> awaiting_sync -> closing -> publishing -> idle
+//
+// A failure ends any phase. If it was for lack of space that can be freed, or if a split has dropped
+// the walk, the snapshot goes to `awaiting_room`, and from there to `starting` again.
+//
 // Source: docs/durability.md.
 #pragma once
 
@@ -35,6 +40,17 @@ class Storage;
 
 class Saving {
  public:
+  enum class Phase : uint8_t {
+    idle,
+    awaiting_log,   // the log must be open, and that of the previous snapshot may still be closing
+    awaiting_room,  // retained files, or a dropped snapshot, are being removed
+    starting,       // the first slice of the walk is scheduled
+    walking,        // reads the store in slices
+    awaiting_sync,  // the log must be durable up to the end of the walk
+    closing,        // the file is being completed and synced
+    publishing,     // a job replaces the manifest, and removes older snapshots
+  };
+
   static constexpr uint64_t kSliceNs = 400'000;
   static constexpr uint64_t kPauseUs = 1'000;
 
@@ -79,7 +95,7 @@ class Saving {
   [[nodiscard]] std::optional<persistence::LogPosition> lost_before() const { return lost_before_; }
 
   // Returns true while a job replaces the manifest and removes snapshots.
-  [[nodiscard]] bool is_publishing() const { return publishing_; }
+  [[nodiscard]] bool is_publishing() const { return phase_ == Phase::publishing; }
 
   // The log that was in the way of begin() is gone.
   void log_closed();
@@ -102,9 +118,7 @@ class Saving {
   // Returns true while a snapshot reads the store: what is logged now is replayed over that walk.
   [[nodiscard]] bool is_walking() const;
 
-  [[nodiscard]] bool is_running() const {
-    return writer_ != nullptr || publishing_ || waits_for_log_ || waits_for_room_;
-  }
+  [[nodiscard]] bool is_running() const { return phase_ != Phase::idle; }
 
   [[nodiscard]] bool is_running(Kind kind) const { return is_running() && kind_ == kind; }
 
@@ -155,6 +169,8 @@ class Saving {
   [[nodiscard]] uint64_t memory() const { return writer_ ? writer_->figures().memory : 0; }
 
  private:
+  // REQUIRES: the diagram above has this transition.
+  void enter(Phase next);
   void begin_walk();
   void schedule_slice(uint64_t delay_us);
   void log_replica_states();
@@ -176,22 +192,19 @@ class Saving {
   Storage& storage_;
   Durability& durability_;
   persistence::Manifest manifest_;
-  std::unique_ptr<persistence::SnapshotWriter> writer_;
+  Phase phase_ = Phase::idle;
+  std::unique_ptr<persistence::SnapshotWriter> writer_;  // set from `starting` to `closing`
   std::optional<persistence::LogPosition> lost_before_;
   bool replaces_lost_files_ = false;  // the running snapshot began after the loss was noticed
   Kind kind_ = Kind::snapshot;
   Kind next_kind_ = Kind::snapshot;
   std::vector<Waiter> waiters_;
   std::vector<Waiter> next_waiters_;
-  std::optional<persistence::LogPosition> end_;  // the walk is through; waits for the log's sync
-  bool was_empty_ = false;                       // there was no data when the walk that runs began
-  bool has_begun_ = false;                       // the walk
-  bool publishing_ = false;
-  bool lacked_space_ = false;    // the last one failed, and space was known to be scarce
-  bool was_optional_ = false;    // and it was only to shorten a complete log
-  bool follows_repair_ = false;  // the log that was loaded has been repaired
-  bool waits_for_log_ = false;   // the one before it is being closed
-  bool waits_for_room_ = false;  // retained files, or a dropped snapshot, are being removed
+  persistence::LogPosition end_{0};  // of the log when the walk ended
+  bool was_empty_ = false;           // there was no data when the walk that runs began
+  bool lacked_space_ = false;        // the last one failed, and space was known to be scarce
+  bool was_optional_ = false;        // and it was only to shorten a complete log
+  bool follows_repair_ = false;      // the log that was loaded has been repaired
   std::optional<persistence::LogPosition> flush_end_;  // of a flush while publishing
   uint64_t changes_before_ = 0;                        // of the walk that runs
   uint64_t retry_at_ns_ = 0;                           // none is begun by itself before
