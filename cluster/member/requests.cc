@@ -106,6 +106,10 @@ LocalRun Requests::continue_run(PartitionIndex partition, Level read, Level writ
   return replicator_.local_runs().continue_run(partition, read, write, is_read);
 }
 
+uint64_t Requests::awaited_by(PartitionIndex partition, std::span<const std::string_view> keys) {
+  return replicator_.local_reads().awaited_by(partition, keys);
+}
+
 RunResult Requests::result_of(PartitionIndex partition, const LocalRun& run) {
   return replicator_.local_runs().result_of(partition, run);
 }

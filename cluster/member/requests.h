@@ -107,6 +107,10 @@ class Requests {
                                       bool is_read);
   // REQUIRES: the command has just run.
   [[nodiscard]] RunResult result_of(PartitionIndex partition, const LocalRun& run);
+  // Returns the change that a command must wait for if it has read only `keys`: a committed one if
+  // none of them has changed since. REQUIRES: the command has just run, and changed nothing.
+  [[nodiscard]] uint64_t awaited_by(PartitionIndex partition,
+                                    std::span<const std::string_view> keys);
   // Replaces settle_later() for all commands of the segment. Either `ended` gets `done`, or the
   // segment expands. It must stay alive until then.
   void settle_segment(Command&& summary, Segment& segment, const RunResult& result, Ended&& ended);

@@ -271,7 +271,9 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (outcome == Outcome::done || outcome == Outcome::uncertain) note_executed(request);
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
-    unsettled = {.epoch = std::max(unsettled.epoch, request.epoch), .last_id = lanes_.last_id()};
+    unsettled = {.epoch = std::max(unsettled.epoch, request.epoch),
+                 .last_id = lanes_.last_id(),
+                 .serial = ++uncertain_writes_};
     if (Watcher::installed != nullptr) {
       Watcher::installed->on_uncertain(*this, request, lanes_.last_id());
     }

@@ -161,6 +161,12 @@ class Coordinator {
     return unsettled_.contains(partition);
   }
 
+  // Returns a number that changes whenever a write in the partition ends as uncertain.
+  [[nodiscard]] uint64_t uncertain_writes(PartitionIndex partition) const {
+    const auto found = unsettled_.find(partition);
+    return found == unsettled_.end() ? 0 : found->second.serial;
+  }
+
   // Returns true if a request behind this one in its lane still awaits the primary's answer.
   [[nodiscard]] bool has_sent_successor(uint64_t id);
   // Submits a copy of a parked request to the sequencer. The request ends together with the copy.
@@ -183,6 +189,7 @@ class Coordinator {
   struct Unsettled {
     Epoch epoch{0};
     uint64_t last_id = 0;  // the newest request id then; a later QUORUM answer ends the doubt
+    uint64_t serial = 0;   // counts the uncertain writes of all partitions
   };
 
   [[nodiscard]] uint64_t working_us() const { return delegate_.now_us() - delegate_.busy_us(); }
@@ -240,6 +247,7 @@ class Coordinator {
   // The oldest request that each primary has completed since the last tick.
   std::map<NodeNumber, uint64_t> completed_;
   std::map<PartitionIndex, Unsettled> unsettled_;
+  uint64_t uncertain_writes_ = 0;
   uint64_t agreed_ = 0;
   uint64_t retries_ = 0;
 };

@@ -88,9 +88,31 @@ void LocalReads::advance_commits(PartitionIndex index) {
   const RecentChanges& changes = context_.recent_changes();
   const Checkpoint now{.count = partition.replica().state().position.count, .mark = changes.mark()};
   Commits& commits = commits_[raw(index)];
-  if (changes.is_outdated(commits.next.mark) || partition.is_on_both_logs()) commits.next = now;
-  if (partition.is_on_both_logs(commits.next.count))
-    commits.committed = std::exchange(commits.next, now);
+  const auto is_committed = [&partition](uint64_t count) {
+    return partition.is_led_here() ? partition.leadership().progress().is_on_quorum(count)
+                                   : partition.is_on_both_logs(count);
+  };
+  if (changes.is_outdated(commits.next.mark) || is_committed(now.count)) commits.next = now;
+  if (is_committed(commits.next.count)) commits.committed = std::exchange(commits.next, now);
+}
+
+uint64_t LocalReads::awaited_by(PartitionIndex index, std::span<const std::string_view> keys) {
+  RecentChanges& changes = context_.recent_changes();
+  changes.watch();
+  Commits& commits = commits_[raw(index)];
+  // A read after -UNCERTAIN settles that write, whichever keys it had. So older checkpoints go.
+  const uint64_t uncertain_writes = coordinator_.uncertain_writes(index);
+  if (uncertain_writes != commits.uncertain_writes &&
+      !QUORIS_PLANTED("reads: a primary's read passes an uncertain write")) {
+    commits = {.committed = {}, .next = {}, .uncertain_writes = uncertain_writes};
+  }
+  advance_commits(index);
+  if (changes.has_changed(keys, commits.committed.mark) &&
+      !QUORIS_PLANTED("reads: a primary's read passes an open change of its key")) {
+    return partitions_[raw(index)]->replica().state().position.count;
+  }
+  QUORIS_REACHED("data: a primary's read passes open changes of other keys");
+  return commits.committed.count;
 }
 
 member::HeldRead LocalReads::hold(PartitionIndex index) const {
@@ -251,8 +273,10 @@ void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
 
 void LocalReads::note_changed(PartitionIndex index) {
   if (std::exchange(has_held_reads_, false)) ++events_;
-  if (context_.recent_changes().is_watching() && role(index) == ReadRole::replica)
+  if (context_.recent_changes().is_watching() &&
+      (role(index) == ReadRole::replica || partitions_[raw(index)]->is_led_here())) {
     advance_commits(index);
+  }
   if (QUORIS_PLANTED("reads: a replica stays readable after a change")) return;
   summaries_[raw(index)].is_readable = false;
 }

@@ -6,13 +6,16 @@
 // must show nothing that can be lost. So either the replica is stable (Partition::is_stable()), or
 // the keys have not changed since a committed position, or the reply waits for the commit.
 //
-// This class also does the primary's part: it tells the nodes that read what it has logged.
+// This class also does the primary's part: it tells the nodes that read what it has logged, and
+// lets a read that ran in place wait only for the changes that it shows.
 // Source: ReadIndex, in Ongaro's dissertation on Raft, 6.4. docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <map>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "cluster/data/access_sync.h"
@@ -55,6 +58,7 @@ class LocalReads {
   [[nodiscard]] ReadDecision check(const LocalRead& read, const ReadBarrier* barrier);
   [[nodiscard]] member::HeldRead hold(PartitionIndex index) const;
   [[nodiscard]] ReadDecision check(const member::HeldRead& read);
+  [[nodiscard]] uint64_t awaited_by(PartitionIndex index, std::span<const std::string_view> keys);
   [[nodiscard]] bool is_pending(PartitionIndex index, uint64_t round) const;
 
   [[nodiscard]] uint64_t events() const { return events_; }
@@ -109,8 +113,9 @@ class LocalReads {
   };
 
   struct Commits {
-    Checkpoint committed;  // it is on both logs
+    Checkpoint committed;  // it is on a quorum
     Checkpoint next;
+    uint64_t uncertain_writes = 0;  // at a primary, both checkpoints follow these writes
   };
 
   void find_replica_peers();

@@ -44,7 +44,7 @@ std::vector<Bytes> pieces_of_change(PartitionEpoch where, uint64_t count, const 
 
 void set_awaited(ReplyGate::Reply& reply, const member::RunResult& result) {
   reply.condition = {.level = result.level,
-                     .count = result.count,
+                     .count = result.awaited,
                      .is_read = result.needs_confirmation,
                      .watched = result.watched};
   reply.change_bytes = result.change_bytes;
@@ -149,8 +149,11 @@ void RequestRunner::await(const member::RunResult& result, uint64_t id) {
 member::RunResult RequestRunner::result_of(const LocalRun& run) const {
   const ReplyGate::Condition condition = condition_of(run);
   return {.count = condition.count,
+          .awaited = condition.count,
           .level = condition.level,
           .needs_confirmation = condition.is_read,
+          .may_await_less = condition.is_read && condition.level != Level::all &&
+                            !progress_.is_on_quorum(condition.count),
           .change_bytes = condition.is_read ? 0 : last_change_bytes_,
           .watched = condition.watched};
 }

@@ -15,9 +15,12 @@ namespace quoris::member {
 
 // What the replies of one or more commands that ran in place have to wait for.
 struct RunResult {
-  uint64_t count = 0;  // the partition's change count after the last command
+  uint64_t count = 0;    // the partition's change count after the last command
+  uint64_t awaited = 0;  // the change that the replicas must have: `count`, or an earlier one
   Level level = Level::quorum;
   bool needs_confirmation = false;  // a command changed nothing
+  // The command changed nothing, and `awaited` is not committed. Requests::awaited_by() may lower it.
+  bool may_await_less = false;
   size_t change_bytes = 0;
   uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
 
@@ -34,7 +37,10 @@ struct RunResult {
 
   // REQUIRES: fits(next).
   void add(const RunResult& next) {
-    if (!QUORIS_PLANTED("segments: only the first change is awaited")) count = next.count;
+    count = next.count;
+    if (!QUORIS_PLANTED("segments: only the first change is awaited")) {
+      awaited = std::max(awaited, next.awaited);
+    }
     change_bytes += next.change_bytes;
     watched = std::max(watched, next.watched);
     if (next.needs_confirmation && !QUORIS_PLANTED("segments: a later read is not confirmed")) {

@@ -1,11 +1,14 @@
 #include "routing/in_place/runner.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "access/user.h"
 #include "base/fault_point.h"
 #include "base/large_bytes.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -54,6 +57,29 @@ bool may_follow_segment(Session& session, const command::Command& command) {
   if (may_be_single_entry(command)) return true;
   if (!session.in_multi()) return command.spec->name == "MULTI";
   return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
+}
+
+// Returns false if the command may read other keys than those that it adds.
+bool add_declared_keys(const command::Command& command, InPlaceRunner::Arguments arguments,
+                       std::vector<std::string_view>& keys) {
+  if (!may_be_segment_entry(command)) return false;
+  const auto found = command::find_keys(command, arguments);
+  if (!found || found->empty()) return false;
+  for (const command::FoundKey& key : *found) keys.push_back(arguments[key.position]);
+  return true;
+}
+
+// An EXEC that fails shows the change of a watched key. Returns false as add_declared_keys() does.
+bool add_keys_of_exec(Session& session, std::vector<std::string_view>& keys) {
+  const Transaction& transaction = *session.transaction();
+  bool are_declared = !transaction.outdated;
+  transaction.for_each([&](const command::Command& command, InPlaceRunner::Arguments arguments) {
+    are_declared = are_declared && add_declared_keys(command, arguments, keys);
+  });
+  if (session.is_watching() && !QUORIS_PLANTED("reads: an EXEC passes a change of a watched key")) {
+    session.watched().for_each([&keys](const WatchedKey& key) { keys.push_back(key.key); });
+  }
+  return are_declared;
 }
 
 }  // namespace
@@ -251,8 +277,15 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
     if (is_apart) out.splice(std::move(apart));
     return;
   }
-  const member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
+  member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
   const bool is_first = !is_appended || !segments_.fits(result);
+  // A failover retries the connection's open writes, but only if no later command was answered. So
+  // a segment's first entry waits for them, and thereby the whole segment.
+  const bool follows_open_request = is_appended ? is_first : !run.is_first;
+  if (result.may_await_less &&
+      (!follows_open_request || QUORIS_PLANTED("reads: a primary's read passes its own write"))) {
+    await_only_keys(call, work.partition, result);
+  }
   if (is_first) {
     if (!is_apart) apart = out.take_behind(begin);
     begin_segment(call, work, began_ns);
@@ -272,6 +305,22 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .is_exec = call.command.has(command::runs_queue),
                  .may_retry = !has_blocked(began_ns)},
                 result, call.arguments);
+}
+
+void InPlaceRunner::await_only_keys(const Call& call, PartitionIndex partition,
+                                    member::RunResult& result) {
+  member::Requests& requests = parts_.replication.requests();
+  const command::Command& command = call.command;
+  if (has_one_key(command) && may_be_segment_entry(command)) {
+    const Arguments key = call.arguments.subspan(static_cast<size_t>(command.first_key), 1);
+    result.awaited = requests.awaited_by(partition, key);
+    return;
+  }
+  std::vector<std::string_view> keys;
+  if (command.has(command::runs_queue) ? add_keys_of_exec(call.session, keys)
+                                       : add_declared_keys(command, call.arguments, keys)) {
+    result.awaited = requests.awaited_by(partition, keys);
+  }
 }
 
 void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& work,

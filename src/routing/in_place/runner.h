@@ -89,6 +89,8 @@ class InPlaceRunner {
   // Runs an admitted command or EXEC. Unless its reply may leave, it becomes a segment's entry.
   void run_entry(const Call& call, const member::OrderedWork& work, const member::LocalRun& run);
   void execute(const Call& call, PartitionIndex partition, ByteChain& out);
+  // Lowers what the reply of a command that changed nothing waits for, if its keys allow that.
+  void await_only_keys(const Call& call, PartitionIndex partition, member::RunResult& result);
   void begin_segment(const Call& call, const member::OrderedWork& work, uint64_t began_ns);
   [[nodiscard]] bool run_alone(const Call& call, const member::OrderedWork& work,
                                const member::LocalRun& run, uint64_t script, ByteChain& out);

@@ -1,0 +1,106 @@
+// Which open changes a primary's read waits for: docs/internals/reads.md, "Reads at the primary".
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "base/units.h"
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::primary_reads_test {
+namespace {
+
+constexpr uint64_t kTimeoutMs = 1'500;
+
+// The keys x and a share a partition, and are "old". Both clients are connected to its primary.
+struct Fixture {
+  Fixture() {
+    reader.expect("MGET x y", "nil nil");  // makes the node record changes
+    writer.expect("SET x old", "OK");
+    writer.expect("SET a old", "OK");
+    cluster.run();
+  }
+
+  // No change is committed for the next few steps, but the replicas still confirm the epoch.
+  void slow_down_disks() {
+    for (const Role node : {kPrimaryX, kReplica1, kReplica2})
+      cluster.set_disk_latency(node, 20 * kSettleMs * kUsPerMs);
+  }
+
+  // No change is committed until the hold ends. The reader relies on the primary's lease meanwhile.
+  const Hold& hold_changes() {
+    reader.expect("CONSISTENCY STRONG", "OK");
+    return cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  }
+
+  ScriptedCluster cluster{
+      {.settings = {{"appendfsync", "always"}, {"request-timeout", std::to_string(kTimeoutMs)}}}};
+  Connection& writer = cluster.connect(kPrimaryX);
+  Connection& reader = cluster.connect(kPrimaryX);
+};
+
+TEST_CASE("primary reads: only a read of a changed key waits for the fsync", "[sim][stories]") {
+  tell("reads: a primary's read passes an open change of its key", [] {
+    Fixture f;
+    f.slow_down_disks();
+    f.writer.send("SET x new");
+    f.reader.send_pipeline({"GET a", "SETNX a other", "MULTI", "STRLEN a", "EXEC"});
+    REQUIRE(f.reader.replies() == "old, 0, OK, QUEUED, 3");
+    REQUIRE_FALSE(f.writer.has_reply());
+    f.reader.send("GET x");
+    return !f.reader.has_reply() && f.reader.replies() == "new";
+  });
+}
+
+TEST_CASE("primary reads: a command waits if it may read other keys, or reads at ALL",
+          "[sim][stories]") {
+  const std::string command =
+      GENERATE("EVAL \"return redis.call('GET', 'a')\" 1 a", "CONSISTENCY ALL GET a");
+  CAPTURE(command);
+  Fixture f;
+  f.slow_down_disks();
+  f.writer.send("SET x new");
+  f.reader.send(command);
+  CHECK_FALSE(f.reader.has_reply());
+  CHECK(f.reader.replies() == "old");
+}
+
+TEST_CASE("primary reads: an EXEC waits for the change that makes it fail", "[sim][stories]") {
+  tell("reads: an EXEC passes a change of a watched key", [] {
+    Fixture f;
+    f.writer.expect("SET {a}watched old", "OK");
+    f.reader.expect("WATCH {a}watched", "OK");
+    f.reader.expect("MULTI", "OK");
+    f.reader.expect("GET a", "QUEUED");
+    f.slow_down_disks();
+    f.writer.send("SET {a}watched new");
+    f.reader.send("EXEC");
+    return !f.reader.has_reply() && f.reader.replies() == "nil";
+  });
+}
+
+TEST_CASE("primary reads: a write in front of a read is retried after a failover",
+          "[sim][stories]") {
+  tell("reads: a primary's read passes its own write", [] {
+    Fixture f;
+    const Hold& changes = f.hold_changes();
+    f.reader.send("SET x new");
+    f.reader.send("GET a");
+    f.cluster.set_primary("x", kReplica1);
+    f.cluster.release(changes);
+    return f.reader.replies() == "OK, old";
+  });
+}
+
+TEST_CASE("primary reads: a read of any key settles an uncertain write", "[sim][stories]") {
+  tell("reads: a primary's read passes an uncertain write", [] {
+    Fixture f;
+    const Hold& changes = f.hold_changes();
+    f.reader.expect("SET x new", "-UNCERTAIN");
+    f.reader.send("GET a");
+    const bool has_waited = !f.reader.has_reply();
+    f.cluster.release(changes);
+    return has_waited && f.reader.replies() == "old";
+  });
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::primary_reads_test
