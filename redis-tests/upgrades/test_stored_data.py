@@ -9,10 +9,10 @@ import subprocess
 import tempfile
 import unittest
 
-from support.cluster import JOIN_S, ClusterTest
+from support.cluster import JOIN_S, ClusterTest, values_of
 from support.datasets.contents import contents
 from support.datasets.indexes import indexes_of
-from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
+from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, state_of_member, unpack
 from support.datasets.stream_data import ADDS, IDS
 from support.following import RawFollower
 from support.harness import QUORIS, start_quoris, wait_until
@@ -34,7 +34,7 @@ class StoredData(ClusterTest):
         for name, value in wanted.items():
             self.assertEqual(found[name], value, name)
 
-    def members(self, name):
+    def stopped_members(self, name):
         """A cluster in the archive's directories, at other addresses, and what its nodes knew."""
         folder, wanted = self.unpacked(name)
         cluster = self.cluster()
@@ -44,6 +44,10 @@ class StoredData(ClusterTest):
             seeds = [node.cluster_address for node in cluster.nodes]
             node = cluster.add("--appendfsync", "always", name=member, seeds=seeds)
             shutil.copytree(os.path.join(folder, member), node.data)
+        return cluster, wanted
+
+    def members(self, name):
+        cluster, wanted = self.stopped_members(name)
         for node in cluster.nodes:
             node.begin()
         cluster.wait_agreed(len(wanted), 2 * JOIN_S)
@@ -111,10 +115,7 @@ class StoredData(ClusterTest):
         for node in cluster.nodes:
             node.call("JSON.SET", node.name, "$", 1)
             node.call("ACL", "SETUSER", node.name, "strict-order=yes")
-        own = cluster.nodes[0].info("server")["quoris_version"]
-        cluster.wait(lambda: {member["version"] for node in cluster.nodes
-                              for member in node.members().values()} == {own},
-                     "the map names this release", JOIN_S)
+        self.wait_upgraded(cluster)
 
     def test_members_of_format_4_finish_a_committed_transaction(self):
         cluster = self.check_shared("format4-transaction", range(16))
@@ -151,6 +152,20 @@ class StoredData(ClusterTest):
             cluster.wait(lambda: node.ask("CLUSTER", "SPLIT"), "it splits", JOIN_S)
             self.check_same(client, wanted)
 
+    def test_members_of_format_9_keep_their_defaults_and_one_stays_down_at_first(self):
+        cluster, wanted = self.stopped_members("format9-unsplit")
+        first, second, late = cluster.nodes
+        for node in first, second:
+            node.begin("--auto-split", "no")
+        cluster.wait(lambda: first.ask("DBSIZE"), "it serves", 3 * JOIN_S)
+        self.check_same(first.client(), wanted[first.name], range(16))
+        late.begin("--auto-split", "no")
+        cluster.wait_agreed(3, 2 * JOIN_S)
+        cluster.wait(lambda: values_of(cluster.nodes, "auto-split") == ["no"] * 3,
+                     "auto-split is off", JOIN_S)
+        for name in "heal-after", "forget-after":
+            self.assertEqual(values_of(cluster.nodes, name), ["0"] * 3)
+
     def test_members_of_format_9_after_a_split_that_one_has_missed(self):
         self.check_shared("format9-split", range(16)).wait_settled(2 * JOIN_S)
 
@@ -171,6 +186,55 @@ class StoredData(ClusterTest):
         node = cluster.nodes[0]
         cluster.wait(lambda: node.ask("DBSIZE"), "it serves", JOIN_S)
         self.check_journal(node, wanted[node.name])
+
+    def test_a_stopped_cluster_of_release_0_5_0(self):
+        self.check_release(*self.members("release-0.5.0"))
+
+    def test_a_stopped_cluster_of_release_0_6_0(self):
+        self.check_release(*self.members("release-0.6.0"))
+
+    def test_a_member_of_release_0_5_0_stays_down_at_first(self):
+        self.check_late_member("release-0.5.0")
+
+    def test_a_member_of_release_0_6_0_stays_down_at_first(self):
+        self.check_late_member("release-0.6.0")
+
+    def check_late_member(self, name):
+        """The map keeps that member's old release, while the others serve and change the map."""
+        cluster, wanted = self.stopped_members(name)
+        first, second, late = cluster.nodes
+        for node in first, second:
+            node.begin()
+        cluster.wait(lambda: cluster.all_say(late.name, "DOWN"), "it is down", 3 * JOIN_S)
+        self.check_members(cluster, wanted)
+        self.assertIn(name.removeprefix("release-"),
+                      [member["version"] for member in first.members().values()])
+        first.call("CONFIG", "SET", "rebalance-rate", 77)
+        first.call("MSET", *[word for number in range(30) for word in (f"new:{number}", "1")])
+        wanted[first.name]["state"]["settings"]["rebalance-rate"] = "77"
+        wanted[first.name]["keys"].update(
+            {(0, b"new:%d" % number): (b"string", b"1", -1) for number in range(30)})
+        late.begin()
+        cluster.wait_agreed(3, 2 * JOIN_S)
+        self.check_release(cluster, dict.fromkeys(wanted, wanted[first.name]))
+
+    def check_release(self, cluster, wanted):
+        cluster.wait_settled(2 * JOIN_S)
+        self.check_members(cluster, wanted)
+        self.wait_upgraded(cluster)
+
+    def check_members(self, cluster, wanted):
+        for node in cluster.up:
+            cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
+            with node.client() as client:
+                self.check_same(client, wanted[node.name]["keys"])
+            self.assertEqual(state_of_member(node), wanted[node.name]["state"])
+
+    def wait_upgraded(self, cluster):
+        own = cluster.nodes[0].info("server")["quoris_version"]
+        cluster.wait(lambda: {member["version"] for node in cluster.nodes
+                              for member in node.members().values()} == {own},
+                     "the map names this release", JOIN_S)
 
     def check_journal(self, server, wanted):
         with server.client() as client:

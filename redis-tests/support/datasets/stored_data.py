@@ -11,10 +11,10 @@ log has rename mutations, `json` that of a node with JSON documents and Bloom fi
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
 `journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
 whose log has move_key mutations, `indexes` that of a node with search indexes, `groups` those of a
-cluster that has split by key groups.
-It is run once for each format, with the last program that wrote it: what lies in
-tests/data stays as it is, for ever. An archive holds the directories and what clients found in
-them, as a Python literal.
+cluster that has split by key groups, `release` those of a cluster with a long Raft log that was
+stopped in order. It is run once for each release, and for each format with the last program that
+wrote it: what lies in tests/data stays as it is, for ever. An archive holds the directories and
+what clients found in them, as a Python literal.
 """
 
 import ast
@@ -46,6 +46,8 @@ USERS_FILE = "users.acl"
 
 # What a program keeps besides keys, and how it tells of it.
 BESIDE = {"users": ("ACL", "LIST"), "functions": ("FUNCTION", "LIST", "WITHCODE")}
+SETTINGS = ("rebalance-rate", "repair-interval", "heal-after", "forget-after", "auto-split",
+            "maxmemory-policy")
 LIBRARY = """#!lua name=kept
 redis.register_function('kept', function(keys) return redis.call('TYPE', keys[1]) end)"""
 
@@ -410,11 +412,75 @@ def make_journals(program, name):
         nodes.remove()
 
 
+def state_of_member(node):
+    """What a member tells of its cluster besides keys, users and functions."""
+    plan = node.ask("CLUSTER", "PLAN")
+    return {"settings": node.ask("CONFIG", "GET", *SETTINGS), "indexes": indexes_of(node),
+            "members": {number: (each["id"], each["name"], each["weight"])
+                        for number, each in node.members().items()},
+            "cluster": (node.info("cluster")["cluster_id"], plan["partitions"], plan["split"])}
+
+
+def change_members(nodes):
+    """A spare joins, dies and is forgotten. Then the cluster splits."""
+    first = nodes.nodes[0]
+    first.call("CONFIG", "SET", "heal-after", 1)
+    first.call("CONFIG", "SET", "forget-after", 1)
+    spare, = nodes.begin(1)
+    nodes.wait_agreed(MEMBERS + 1, 4 * cluster.JOIN_S)
+    nodes.wait_settled()
+    spare.remove()
+    nodes.nodes.remove(spare)
+    nodes.wait_agreed(MEMBERS, 12 * cluster.JOIN_S)
+    first.call("CONFIG", "SET", "heal-after", 900)
+    first.call("CONFIG", "SET", "forget-after", 7200)
+    nodes.wait_settled()
+    nodes.wait(lambda: first.ask("CLUSTER", "SPLIT"), "it splits", cluster.JOIN_S)
+    nodes.wait_settled(12 * cluster.JOIN_S)
+
+
+def make_release(program, name):
+    """All map changes are still in the Raft logs, so a start applies them again."""
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--auto-split", "no",
+                            "--rebalance-rate", "5000")
+    try:
+        nodes.start(MEMBERS)
+        first = nodes.nodes[0]
+        nodes.wait(lambda: first.ask("FT._LIST") == [], "indexes are accepted", cluster.KNOWN_S)
+        first.call("CONFIG", "SET", "repair-interval", 50)
+        first.call("CLUSTER", "CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
+        fill_beside(first.client())
+        create_indexes(first)
+        create_values(first.client(), "saved:")
+        # Only 0.5.0 accepts this path. What it has stored must load all the same.
+        first.reply(*"FT.CREATE lax ON JSON PREFIX 1 lax: SCHEMA $.n NUMERIC $.broken[ TAG".split())
+        first.call("JSON.SET", "lax:1", "$", '{"n":1}')
+        fill_two_databases(first, "the snapshot")
+        save(first.client())
+        change_members(nodes)
+        change_indexes(first)
+        change_values(first.client(), "saved:")
+        fill_two_databases(first, "the partitions")
+        assert first.call("WAITCONVERGED", 5000) == 1
+        found = {"keys": {**contents(first.client()), **found_beside(first.client())},
+                 "state": state_of_member(first)}
+        for node in nodes.nodes:
+            node.process.terminate()
+        for node in nodes.nodes:
+            assert node.wait_for_the_end() == 0
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        nodes.remove()
+
+
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
           "journal": make_journal, "journals": make_journals, "key_moves": make_key_moves,
-          "indexes": make_indexes, "split": functools.partial(make_growable, splits=True),
+          "indexes": make_indexes, "release": make_release,
+          "split": functools.partial(make_growable, splits=True),
           "groups": functools.partial(make_growable, splits=True,
                                       arguments=("--key-groups", "key:2,key:3 key:*1"))}
 
