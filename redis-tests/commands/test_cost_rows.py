@@ -181,7 +181,7 @@ class Ceilings(unittest.TestCase):
 
     def test_a_slowdown_is_accepted_only_under_a_ceiling_and_for_one_release(self):
         slower = [measured(redis=(1, 1), cluster=(8, 4), previous_cluster=(1, 1))]
-        for tag, sizes in ((table.SLOWER, ["large"]), ("#slower-than-0.4.0", ["usual", "large"])):
+        for tag, sizes in ((table.SLOWER, ["large"]), ("#slower-than-0.0.0", ["usual", "large"])):
             row = table.with_ceilings(self.ROWS, f"== Why. {tag}\n- - - 9 - - {self.ROWS[0]}")[0]
             self.assertEqual(rules.lasting_faults(row, slower),
                              {f"cluster {size} regression" for size in sizes})

@@ -12,7 +12,7 @@ import unittest
 import yaml
 
 from support.harness import QUORIS, ROOT, quoris_is_oracle
-from support.kubernetes_example import (CHART, HELM, NAMESPACE, fields_of, unpack_chart_0_5_0,
+from support.kubernetes_example import (CHART, HELM, NAMESPACE, fields_of, unpack_previous_chart,
                                         variables_of)
 from support.metrics import promtool
 
@@ -148,8 +148,8 @@ class Rendered(unittest.TestCase):
                                   capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_the_values_of_0_5_0_change_nothing_that_identifies_the_cluster(self):
-        older = unpack_chart_0_5_0(self.folder())
+    def test_the_previous_values_change_nothing_that_identifies_the_cluster(self):
+        older = unpack_previous_chart(self.folder())
         # With --reuse-values, Helm takes the older chart's defaults.
         reusing = shutil.copytree(CHART, self.folder() / "chart")
         shutil.copy(f"{older}/values.yaml", reusing)

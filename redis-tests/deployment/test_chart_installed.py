@@ -10,12 +10,10 @@ import unittest
 from support.control_plane import PROGRAMS, ControlPlane
 from support.harness import PEERS, QUORIS, ROOT, quoris_is_oracle, wait_until
 from support.kubelet import Kubelet
-from support.kubernetes_example import CHART, NAMESPACE, Example, unpack_chart_0_5_0
+from support.kubernetes_example import CHART, NAMESPACE, Example, unpack_previous_chart
+from support.releases import PREVIOUS_BINARY, PREVIOUS_COMMIT, PREVIOUS_RELEASE
 
-OLDER_COMMIT = "5f05dd53"
-IMAGES = {Example().container["image"]: QUORIS,
-          "quoris:0.5.0": os.path.join(ROOT, "build/older/quoris-0.5.0"),
-          "quoris:0.4.0": os.path.join(ROOT, "build/older/quoris-0.4.0")}
+IMAGES = {f"quoris:{PREVIOUS_RELEASE}": PREVIOUS_BINARY, Example().container["image"]: QUORIS}
 KEYS = [f"key:{number}" for number in range(200)]
 
 
@@ -109,8 +107,8 @@ class Installed(unittest.TestCase):
         self.upgrade("nodes=1")
         self.assert_whole(1)
 
-    def test_an_upgrade_from_0_5_0_and_a_rollout_while_a_pod_is_down(self):
-        self.plane.helm("install", "quoris", unpack_chart_0_5_0(self.plane.folder))
+    def test_an_upgrade_and_a_rollout_while_a_pod_is_down(self):
+        self.plane.helm("install", "quoris", unpack_previous_chart(self.plane.folder))
         self.wait_rolled_out()
         self.write_keys()
         cluster_id = self.info("cluster_id")
@@ -214,17 +212,15 @@ class Installed(unittest.TestCase):
         self.run_job("quoris-restore")
         self.assert_whole()
 
-    def test_the_example_applies_over_that_of_release_0_4_0(self):
+    def test_the_example_applies_over_that_of_the_previous_release(self):
         older = subprocess.check_output(
-            ["git", "-C", ROOT, "show", f"{OLDER_COMMIT}:docs/kubernetes.yaml"], text=True)
+            ["git", "-C", ROOT, "show", f"{PREVIOUS_COMMIT}:docs/kubernetes.yaml"], text=True)
         self.plane.kubectl("apply", "-f", self.plane.write("older.yaml", older))
         self.wait_rolled_out()
         self.write_keys()
         applied = self.plane.kubectl("apply", "-f", os.path.join(ROOT, "docs/kubernetes.yaml"))
         self.assertNotIn("created", applied)
         self.assert_whole()
-        eventually(lambda: self.cli("CONFIG", "GET", "auto-split").split() == ["auto-split", "no"],
-                   "the new declaration takes effect")
         self.run_job("quoris-backup")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)
         self.plane.helm("install", "quoris", CHART, "--take-ownership", "--force-conflicts",

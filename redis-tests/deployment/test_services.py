@@ -56,7 +56,7 @@ class PackageUpgrade(unittest.TestCase):
             return events.read_text().replace(".service", "").split(), done.stderr
 
     def test_each_node_is_ready_before_the_next_one_stops(self):
-        self.assertEqual(self.upgrade({"quoris": "ready", "quoris@a": "", "quoris@b": "ready"}),
+        self.assertEqual(self.upgrade(dict.fromkeys(("quoris", "quoris@a", "quoris@b"), "ready")),
                          (["quoris", "ready", "quoris@a", "ready", "quoris@b", "ready"], ""))
 
     def test_backups_and_a_single_node_restart_at_once(self):
@@ -64,9 +64,10 @@ class PackageUpgrade(unittest.TestCase):
                          (["quoris-backup@main", "quoris"], ""))
 
     def test_no_node_stops_beside_an_unready_one(self):
-        events, warnings = self.upgrade({"quoris@a": "ready", "quoris@b": "not ready"})
-        self.assertEqual(events, [])
-        self.assertIn("quoris@b.service is not ready", warnings)
+        for status in ("not ready", ""):
+            events, warnings = self.upgrade({"quoris@a": "ready", "quoris@b": status})
+            self.assertEqual(events, [])
+            self.assertIn("quoris@b.service is not ready", warnings)
 
     def test_a_node_that_does_not_return_ends_the_restarts(self):
         for unit in ("quoris@fails", "quoris@lags", "quoris@dies"):

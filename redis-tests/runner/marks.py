@@ -136,8 +136,6 @@ MARKS = {
         "test_jobs_node.Sharded.*",
         "test_json_random.OneNode.*large*resp3",
         "test_json_random.ThreeNodes.*",
-        "test_older_release.*From040.*",
-        "test_older_release.From030.*",
         "test_outages.*",
         "test_package.*",
         "test_peers.Replicaof.*",

@@ -133,7 +133,7 @@ def note(*words):
 @unittest.skipIf(quoris_is_oracle(), "Redis has no memory-limit")
 class ThreeNodes(unittest.TestCase):
     def trial(self, site, rng, draw, shape, older=None):
-        """Returns the refusal. `older` is a site of the last release without the memory budget."""
+        """Returns the refusal. `older` is a site of the previous release."""
         way = rng.randrange(2), rng.random() < 0.5
         size, last, clients = int(8 * MIB * 2**rng.random()), None, None
         while size < 2 * LIMIT and (requests := shape(draw, size)) != last:
@@ -145,7 +145,7 @@ class ThreeNodes(unittest.TestCase):
         note("  ->", clients.refusal, clients.outage, site.peak() // MIB)
         if older and clients.refusal:
             self.assertFalse(older.completes(draw, last, *way),
-                             f"0.5.0 did this in {older.peak() // MIB} MiB: {clients.refusal}")
+                             f"it took {older.peak() // MIB} MiB before: {clients.refusal}")
         return clients.refusal
 
     def sample(self, kind, trials):
@@ -175,7 +175,7 @@ class ThreeNodes(unittest.TestCase):
                 note("trial", number, *kind)
                 if site is None:
                     site = Site(stack, QUORIS, kind)
-                    older = site.fill == "empty" and Site(stack, older_release("0.5.0"), kind)
+                    older = site.fill == "empty" and Site(stack, older_release(), kind)
                     commands = list(table_commands(site.nodes[0], (*TEXT_TYPES, "integer")))
                     random.Random(0).shuffle(commands)
                 rng = random.Random(number)

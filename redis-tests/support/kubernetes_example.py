@@ -7,6 +7,7 @@ import subprocess
 import yaml
 
 from support.harness import ROOT
+from support.releases import PREVIOUS_COMMIT
 
 CHART = os.path.join(ROOT, "docs/chart")
 HELM = os.path.join(ROOT, "build/peers/helm/bin/helm")
@@ -28,10 +29,10 @@ class Example:
         return variables_of(self.container, fields_of(name, uid, zone))
 
 
-def unpack_chart_0_5_0(folder):
-    """Returns the path of that release's chart."""
+def unpack_previous_chart(folder):
+    """Returns the path of the previous release's chart."""
     archive = subprocess.check_output(
-        ["git", "-C", ROOT, "archive", "adf19359", "docs/chart", "docs/alerts.yaml"])
+        ["git", "-C", ROOT, "archive", PREVIOUS_COMMIT, "docs/chart", "docs/alerts.yaml"])
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     return os.path.join(folder, "docs/chart")
 

@@ -1,4 +1,4 @@
-"""Servers of earlier releases, which scripts/older-release builds."""
+"""The server of the previous release, which scripts/older-release builds."""
 
 import os
 import unittest
@@ -6,14 +6,18 @@ import unittest
 from support.cluster import JOIN_S
 from support.harness import ROOT
 
+PREVIOUS_RELEASE = "0.6.0"
+PREVIOUS_COMMIT = "fdd99b31"
+PREVIOUS_BINARY = os.path.join(ROOT, f"build/older/quoris-{PREVIOUS_RELEASE}")
 
-def older_release(version):
+
+def older_release():
     """Returns the path of its binary, or skips the test."""
-    binary = os.path.join(ROOT, f"build/older/quoris-{version}")
-    if not os.path.exists(binary):
-        raise unittest.SkipTest(f"release {version} is not built: run scripts/older-release"
-                                f" {version} in a clone with the full git history")
-    return binary
+    if not os.path.exists(PREVIOUS_BINARY):
+        raise unittest.SkipTest(f"release {PREVIOUS_RELEASE} is not built: run"
+                                f" scripts/older-release {PREVIOUS_RELEASE} in a clone with the"
+                                " full git history")
+    return PREVIOUS_BINARY
 
 
 def start_release(cluster, binary, count):

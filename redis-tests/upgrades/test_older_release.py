@@ -1,6 +1,6 @@
-"""Rolling upgrades, downgrades and mixed clusters, for each supported earlier release.
+"""Rolling upgrades, downgrades and mixed clusters, with the previous release.
 
-    scripts/older-release 0.5.0 && redis-tests/run -k From050
+    scripts/older-release 0.6.0 && redis-tests/run test_older_release.py
 """
 
 import hashlib
@@ -36,13 +36,13 @@ def data_of(server, pattern="key:*"):
 
 
 class OlderRelease:
-    """`older` is the server of release VERSION."""
+    """`older` is the server of the previous release."""
 
     PARTITIONS = None
 
     @classmethod
     def setUpClass(cls):
-        cls.older = older_release(cls.VERSION)
+        cls.older = older_release()
 
     def fill(self, client):
         """Creates keys of every type."""
@@ -117,20 +117,14 @@ class OlderRelease:
         return self.server._start_on_port()
 
     def move_and_rename(self, node, key, elements):
-        """Returns the bytes that the key's primary `node` has logged for the MOVE of a new list."""
-        def logged():
-            return int(node.info("persistence")["aof_current_size"])
-
         with node.client() as client:
             client.call("RPUSH", f"{{{key}}}old", *["x" * 1000] * elements)
             client.call("RENAME", f"{{{key}}}old", key)
-            before = logged()
             self.assertEqual(client.call("MOVE", key, DATABASES[1]), 1)
-            return logged() - before
 
 
 class AnyLayout(OlderRelease):
-    """For every release and layout."""
+    """For one partition and for many."""
 
     def test_the_older_release_opens_all_that_is_written_before_the_last_upgrade(self):
         cluster = self.older_cluster(3)
@@ -144,14 +138,12 @@ class AnyLayout(OlderRelease):
         with first.client() as client:
             self.fill(client)
         self.move_and_rename(first, "key:moved", 500)
-        has_index = "OK" in first.reply(*"FT.CREATE index SCHEMA tag TAG".split())
-        self.assertEqual(has_index, self.VERSION != "0.4.0")
+        first.call(*"FT.CREATE index SCHEMA tag TAG".split())
         first.call("SAVE")  # the other node keeps its log
         wanted = data_of(first)
         self.restart_all_as(cluster, self.older)
         self.check_same(cluster.nodes, wanted)
-        if has_index:
-            self.assertEqual(first.ask("FT._LIST"), ["index"])
+        self.assertEqual(first.ask("FT._LIST"), ["index"])
 
     def test_an_upgrade_node_by_node_loses_no_request(self):
         """Counters use all nodes, and reconnect. Another client writes every type through a node
@@ -186,9 +178,7 @@ class AnyLayout(OlderRelease):
         self.check_same(cluster.nodes, wanted)
 
 
-class AnyRelease(AnyLayout):
-    """For every release, in a sharded cluster."""
-
+class Sharded(AnyLayout, MovingTest, Ends):
     PARTITIONS = 512
 
     def test_either_takes_over_from_the_other(self):
@@ -300,6 +290,18 @@ class AnyRelease(AnyLayout):
         for node in cluster.nodes:
             self.assertNotIn("malformed message", node.output())
 
+    def test_a_query_has_the_documents_of_both_releases(self):
+        cluster = self.older_cluster(3)
+        new, old, _ = cluster.nodes
+        keys = [f"doc:{number}" for number in range(30)]
+        with old.client() as client:
+            client.call(*"FT.CREATE docs ON JSON SCHEMA $.n AS n NUMERIC".split())
+            client.pipeline([("JSON.SET", key, "$", '{"n":1}') for key in keys])
+        self.restart_as(cluster, new, QUORIS)
+        search = "FT.SEARCH docs * NOCONTENT WITHSORTKEYS SORTBY n DESC LIMIT 0 99".split()
+        for node in (new, old):
+            self.assertCountEqual([row["id"] for row in node.ask(*search)["results"]], keys)
+
     def test_a_follower_of_redis_is_upgraded_without_a_full_sync(self):
         source, cluster = self.source(), self.older_cluster(3, partitions=8)
         self.follow(cluster.nodes[0], source)
@@ -349,21 +351,24 @@ class AnyRelease(AnyLayout):
                 self.assertEqual(contents(client), wanted)
 
 
-class Unsplit(AnyLayout):
-    """For every release, in the default cluster, which starts with one partition."""
+class Unsplit(AnyLayout, MovingTest, Ends):
+    """The default cluster, which starts with one partition."""
 
     def test_status_judges_a_mixed_cluster_through_either_release(self):
+        def status(node):
+            return subprocess.run([QUORIS, "status", node.address], capture_output=True, text=True,
+                                  check=False).stdout
+
         def wait_for(node, verdict):
-            words = [QUORIS, "status", node.address]
-            cluster.wait(lambda: subprocess.run(words, capture_output=True, text=True,
-                                                check=False).stdout.startswith(verdict),
-                         verdict, DOWN_S + JOIN_S, between_s=0.2)
+            cluster.wait(lambda: status(node).startswith(verdict), verdict, DOWN_S + JOIN_S,
+                         between_s=0.2)
 
         cluster = self.older_cluster(3)
         older, newer, lost = cluster.nodes
         self.restart_as(cluster, newer, QUORIS)
         for node in older, newer:
             wait_for(node, "healthy\n")
+            self.assertIn("replication factor: 3,", status(node))
         self.assertIn(b"name=mixed-versions", newer.call("INFO", "conditions"))
         lost.kill()
         for node in older, newer:
@@ -386,10 +391,20 @@ class Unsplit(AnyLayout):
         cluster.wait(lambda: older.ask("GET", "key") == "later", "it still follows", PATIENCE_S)
         self.assertEqual(info_of(source, "stats")["sync_full"], "1")
 
-    def test_a_mixed_cluster_splits(self):
+    def test_a_setting_reaches_the_other_release(self):
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes
         self.restart_as(cluster, newer, QUORIS)
+        for node, name, value in ((older, "moves-per-second", "7"), (newer, "rebalance-rate", "9")):
+            node.call("CONFIG", "SET", name, value)
+            cluster.wait(lambda: values_of(cluster.nodes, "rebalance-rate") == [value] * 3,
+                         "all have the value", KNOWN_S)
+
+    def test_a_mixed_cluster_splits_by_key_groups(self):
+        cluster = self.older_cluster(3)
+        older, _, newer = cluster.nodes
+        self.restart_as(cluster, newer, QUORIS)
+        newer.call("CONFIG", "SET", "key-groups", "key:2,key:3")
         with newer.client() as client:
             self.fill(client)
         wanted = data_of(older)
@@ -414,171 +429,3 @@ class Unsplit(AnyLayout):
             self.addCleanup(follower.close)
             self.assertEqual(follower.psync(like=previous), "+CONTINUE")
             self.assertEqual(follower.next_write(), [b"SET", b"key", node.name.encode()])
-
-
-class From050(AnyRelease, MovingTest, Ends):
-    VERSION = "0.5.0"
-
-    def test_a_query_of_both_releases_is_whole_or_refused(self):
-        cluster = self.older_cluster(3)
-        new, old, _ = cluster.nodes
-        keys = [f"doc:{number}" for number in range(30)]
-        with old.client() as client:
-            client.call(*"FT.CREATE docs ON JSON SCHEMA $.n AS n NUMERIC $.broken[ TAG".split())
-            client.pipeline([("JSON.SET", key, "$", '{"n":1}') for key in keys])
-        self.restart_as(cluster, new, QUORIS)
-        search = "FT.SEARCH docs * NOCONTENT SORTBY n DESC LIMIT 0 99".split()
-        for node in (new, old):
-            self.assertCountEqual([row["id"] for row in node.ask(*search)["results"]], keys)
-            self.assertIn("Index Errors", node.ask("FT.INFO", "docs"))
-        self.assertIn("WITHSORTKEYS", new.reply(*search, "WITHSORTKEYS"))
-        self.assertIn("release 0.6.0", new.reply("FT.CONFIG", "SET", "DEFAULT_DIALECT", 2))
-
-
-class UnsplitFrom050(Unsplit, MovingTest, Ends):
-    VERSION = "0.5.0"
-
-    def test_key_groups_need_the_last_upgrade(self):
-        group = ("CONFIG", "SET", "key-groups", "job:*:")
-        cluster = self.older_cluster(3)
-        first = cluster.nodes[0]
-        self.restart_as(cluster, first, QUORIS)
-        self.assertIn("release 0.6.0", first.reply(*group))
-        for node in cluster.nodes[1:]:
-            self.restart_as(cluster, node, QUORIS)
-        cluster.wait(lambda: "OK" in first.reply(*group), "all upgrades are known", KNOWN_S)
-        newcomer = cluster.add()
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "support key groups" in newcomer.output(), "it is refused", JOIN_S)
-
-
-class Release040:
-    """It lacks data formats 11 and 12."""
-
-    VERSION = "0.4.0"
-
-    def test_an_index_needs_the_last_upgrade_and_a_new_format(self):
-        create = "FT.CREATE index SCHEMA tag TAG".split()
-        cluster = self.older_cluster(3)
-        first = cluster.nodes[0]
-        self.restart_as(cluster, first, QUORIS)
-        self.assertIn("release 0.5.0", first.reply(*create))
-        for node in cluster.nodes[1:]:
-            self.restart_as(cluster, node, QUORIS)
-        cluster.wait(lambda: "OK" in first.reply(*create), "all upgrades are known", KNOWN_S)
-        primary = cluster.sequencer()
-        newcomer = cluster.add(seeds=[primary.cluster_address])
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "data format 12" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(primary.terminate(), 0)
-        primary.binary = self.older
-        self.assertIn("format 12", primary.run_to_the_end()[1])
-
-    def test_move_needs_a_new_format_only_after_the_last_upgrade(self):
-        cluster = self.older_cluster(3)
-        *upgraded, last = cluster.nodes
-        for node in upgraded:
-            self.restart_as(cluster, node, QUORIS)
-        if self.PARTITIONS is None and cluster.sequencer() is last:
-            self.restart_as(cluster, last, self.older)
-        primary = cluster.sequencer() if self.PARTITIONS is None else upgraded[0]
-        self.assertIn(primary, upgraded)
-        for elements in (2, 500):
-            key = key_at(cluster, primary, f"key:{elements}:")
-            self.assertGreater(self.move_and_rename(primary, key, elements), elements * 1000)
-        wanted = data_of(primary)
-        self.assertEqual(len(wanted), 2)
-        for node in upgraded:
-            self.restart_as(cluster, node, self.older)
-        self.check_same(cluster.nodes, wanted)
-
-        for node in cluster.nodes:
-            self.restart_as(cluster, node, QUORIS)
-        primary = cluster.primary_of("key:last")
-        cluster.wait(lambda: all(member["version"] != self.VERSION
-                                 for member in primary.members().values()),
-                     "the primary knows of all upgrades", KNOWN_S)
-        self.assertLess(self.move_and_rename(primary, "key:last", 500), 5000)
-        self.check_same(cluster.nodes, data_of(primary))
-        newcomer = cluster.add(seeds=[primary.cluster_address])
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "data format 11" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(primary.terminate(), 0)
-        primary.binary = self.older
-        self.assertIn("format 11", primary.run_to_the_end()[1])
-
-
-class From040(Release040, AnyRelease, MovingTest, Ends):
-    pass
-
-
-class UnsplitFrom040(Release040, Unsplit, MovingTest, Ends):
-    def test_a_newcomer_waits_until_a_dead_older_member_is_removed(self):
-        cluster = self.older_cluster(3)
-        first, _, dead = cluster.nodes
-        dead.kill()
-        cluster.wait(lambda: cluster.all_say(dead.name, "DOWN"), "it is down", DOWN_S)
-        new, = cluster.begin(1)
-        cluster.wait(lambda: "use CLUSTER REMOVE" in (new.ask("INFO", "conditions") or ""),
-                     "it advises the removal", JOIN_S)
-        self.assertIn("healing-off", new.ask("INFO", "conditions"))
-        self.assertEqual(new.ask("CONFIG", "GET", "heal-after"), {"heal-after": "0"})
-        first.call("CLUSTER", "REMOVE", dead.name)
-        cluster.wait_agreed(3, JOIN_S)
-        cluster.wait(lambda: "newcomer-waiting" not in new.ask("INFO", "conditions"),
-                     "it is ready", JOIN_S)
-
-    def test_the_upgrade_applies_no_ignored_flag_but_auto_split(self):
-        cluster = self.older_cluster(3)
-        cluster.nodes[0].call("CONFIG", "SET", "repair-interval", "50")
-        for node in cluster.nodes:
-            node.arguments += ["--auto-split", "no", "--repair-interval", "40"]
-            self.restart_as(cluster, node, QUORIS)
-        cluster.wait(lambda: values_of(cluster.nodes, "auto-split") == ["no"] * 3,
-                     "auto-split is off", KNOWN_S)
-        self.restart_as(cluster, cluster.nodes[0], self.older)
-        self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
-
-
-class From030(OlderRelease, MovingTest, Ends):
-    """Its nodes are refused, but its data opens."""
-
-    VERSION = "0.3.0"
-
-    def test_a_stopped_cluster_keeps_its_data_and_its_source(self):
-        source, cluster = self.source(), self.older_cluster(3, partitions=8)
-        first = cluster.nodes[0]
-        self.follow(first, source)
-        client = self.enterContext(source.client())
-        client.call("INCR", "count")
-        self.wait_in_line(first, source)
-        self.restart_all_as(cluster, QUORIS)
-        client.call("INCR", "count")
-        self.wait_in_line(first, source)
-        self.assertEqual(first.ask("GET", "count"), "2")
-        self.assertEqual(info_of(source, "stats")["sync_full"], "1")
-        newcomer = cluster.add(seeds=[first.cluster_address])
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "from release 0.3.0 to 0.5.0 first" in newcomer.output(),
-                     "it is refused", JOIN_S)
-
-    def test_an_older_log_that_may_show_a_swap_is_not_trusted(self):
-        cluster = self.older_cluster(1, partitions=1)
-        node = cluster.nodes[0]
-        both = [("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",), ("EXEC",)]
-        for commands, status, text in (([("FLUSHDB",)], 0, "flush of database 0"),
-                                       (both, 0, "may have been a SWAPDB"),
-                                       ([("SWAPDB", 0, 1)], 1, "flushed or swapped")):
-            with node.client() as client:
-                client.pipeline([("SET", "key", 1), *commands])
-            node.terminate()
-            done = subprocess.run([QUORIS, "restore", node.data, "--before-flush", "--dry-run"],
-                                  capture_output=True, text=True)
-            self.assertIn(text, done.stdout + done.stderr)
-            self.assertEqual(done.returncode, status)
-            node.begin()
-            cluster.wait_takes_transactions()

@@ -1,4 +1,4 @@
-"""Upgrades and rollbacks of a source and its standby, which both begin with an older release."""
+"""Upgrades and rollbacks of a source and its standby, which begin with the previous release."""
 
 import contextlib
 import json
@@ -6,7 +6,7 @@ import random
 import subprocess
 import time
 
-from support.cluster import JOIN_S, SHARDED
+from support.cluster import SHARDED
 from support.fixtures.tools import ToolTest, url
 from support.fixtures.transactions import repeating
 from support.following import PATIENCE_S, FollowingTest, catch_up, follow, full_syncs
@@ -25,12 +25,10 @@ def wait_in_service(site):
 
 
 class TwoSites(FollowingTest, ToolTest):
-    VERSION = "0.5.0"
-
     @classmethod
     def setUpClass(cls):
         need_quoris()
-        cls.older = older_release(cls.VERSION)
+        cls.older = older_release()
 
     def setUp(self):
         super().setUp()
@@ -144,8 +142,7 @@ class EachShape:
         for site in self.standby, self.source:
             self.install(QUORIS, site, site.nodes[:2])
         disks = json.loads(self.source.nodes[0].ask("STATUS", "DISKS"))["nodes"]
-        self.assertEqual(sorted(disk["id"] for disk in disks),
-                         ["n1", "n2"] if self.VERSION == "0.4.0" else ["n1", "n2", "n3"])
+        self.assertEqual(sorted(disk["id"] for disk in disks), ["n1", "n2", "n3"])
         for index in 0, 2, 2, 0:
             self.switch_over(self.source.nodes[index])
 
@@ -191,50 +188,5 @@ class OnePartition(EachShape, TwoSites):
     pass
 
 
-class OnePartitionFrom040(EachShape, TwoSites):
-    VERSION = "0.4.0"
-
-    def test_an_early_index_reaches_an_older_backup_but_no_older_standby(self):
-        source, standby = self.source.nodes[0], self.standby.nodes[0]
-        create = "FT.CREATE index SCHEMA tag TAG".split()
-        backup = self.enterContext(subprocess.Popen(
-            [self.older, "backup", "--follow", "--from", url(source), self.backup],
-            env=clean_environment()))
-        self.addCleanup(backup.kill)
-        self.source.wait(lambda: any(self.backup.glob("*.qjnl")), "the backup follows", PATIENCE_S)
-        self.syncs_wanted += 1
-        self.install(QUORIS, self.source)
-        self.source.wait(lambda: source.ask(*create), "all upgrades are known", JOIN_S)
-        self.wait_equal(self.backup)
-        self.check_standby()
-
-        # An upgraded holder would stop at the definition, so let a checkpoint pass it.
-        def applied_ms():
-            return int(standby.info("replication")["master_last_applied_time_ms"])
-
-        later_ms = applied_ms() + 5000
-        self.standby.wait(lambda: applied_ms() > later_ms, "checkpoints follow", PATIENCE_S)
-        self.install(QUORIS, self.standby)
-        self.quoris("verify", url(source), url(standby), status=1, says='index "index": missing')
-        source.call("FT.DROPINDEX", "index")
-        source.call(*create)
-        self.wait_equal(url(standby))
-
-    def test_a_move_at_the_older_source_ends_the_rollback_of_the_standby(self):
-        self.install(QUORIS, self.standby)
-        primary = self.standby.sequencer()
-        self.standby.wait(lambda: primary.ask("FT._LIST") == [], "all upgrades are known", JOIN_S)
-        self.source.nodes[0].call("SET", "moved", "x" * 1000)
-        self.source.nodes[0].call("MOVE", "moved", 1)
-        self.check_standby()
-        self.assertEqual(primary.terminate(), 0)
-        primary.binary = self.older
-        self.assertIn("format 11", primary.run_to_the_end()[1])
-
-
 class Sharded(EachShape, TwoSites):
     SHAPE = SHARDED
-
-
-class ShardedFrom040(Sharded):
-    VERSION = "0.4.0"
