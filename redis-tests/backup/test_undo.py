@@ -265,7 +265,7 @@ class ThreeNodes(UndoTest):
         hinted, discarded = (
             next(key for key in map(str, range(999)) if self.nodes.primary_of(key) is node)
             for node in (self.first, alone))
-        self.nodes.wait(lambda: alone.info("replication")["may_owe_writes"] == "1", "hints", 10)
+        self.nodes.wait(lambda: alone.info("replication")["may_store_hints"] == "1", "hints", 10)
         alone.call("FAULT", "PARTITION", *[node.name for node in self.nodes.others(alone)])
         alone.reply("SET", discarded, "discarded")
         self.nodes.wait(lambda: self.first.ask("EXISTS", discarded) == 0, "the failover", 30)

@@ -18,7 +18,7 @@ def setUpModule():
 
 
 def owed(node):
-    return int(node.info("replication").get("owed_writes", -1))
+    return int(node.info("replication").get("hints_pending", -1))
 
 
 class Owing(ClusterTest):
@@ -121,7 +121,7 @@ class Owing(ClusterTest):
                              f"{node.name} serves all keys", ROUTE_S)
             for node, other in (pair, pair[::-1]):
                 third, = (one for one in cluster.nodes if one not in pair)
-                self.assertEqual(node.info("replication")["copies_routes"],
+                self.assertEqual(node.info("replication")["relay_routes"],
                                  f"{other.name}={third.name}")
             with pair[0].client() as one, pair[1].client() as another:
                 for name in names:
@@ -140,7 +140,7 @@ class Owing(ClusterTest):
     def test_commands_of_a_connection_keep_their_order(self):
         cluster = self.cluster(3)
         asked = cluster.nodes[0]
-        cluster.wait(lambda: asked.info("replication").get("may_owe_writes") == "1",
+        cluster.wait(lambda: asked.info("replication").get("may_store_hints") == "1",
                      "it knows that all know of such writes", TAKES_OWED_S)
         with asked.client() as client:
             self.assertEqual(client.call("CONSISTENCY", "READ", "QUORUM", "WRITE", "ANY"), b"OK")
@@ -185,13 +185,13 @@ class Owing(ClusterTest):
             with asked.client() as client:
                 self.assertEqual(client.call("MGET", *names), [b"kept"] * len(names))
                 self.assertEqual(client.call("EXISTS", *names, "none"), len(names))
-                self.assertGreater(int(asked.info("replication")["copies_reads_agreed"]), 0)
+                self.assertGreater(int(asked.info("replication")["replica_quorum_reads"]), 0)
                 for name in names:
                     self.assertEqual(client.call("GET", name), b"kept")
                     self.assertIsNone(client.call("GET", name + "?"))
         finally:
             still.release()
-        self.assertGreater(int(asked.info("replication")["copies_reads_agreed"]), 0)
+        self.assertGreater(int(asked.info("replication")["replica_quorum_reads"]), 0)
 
 
 class Sharded(Owing):
@@ -214,7 +214,7 @@ class OnePartition(ClusterTest):
             cluster.wait(lambda: owed(alone) == 0, "the hint is delivered", GIVEN_S)
             self.assertEqual(primary.ask("GET", key), "1", key)
 
-        cluster.wait(lambda: alone.info("replication")["may_owe_writes"] == "1",
+        cluster.wait(lambda: alone.info("replication")["may_store_hints"] == "1",
                      "it stores hints", TAKES_OWED_S)
         store_hint("first", deletes=0)
         cluster.cut_off(alone)

@@ -39,17 +39,18 @@ class Moves(ClusterTest):
 
         # What a leave would do, and how long that takes; then a slow one, which is taken back.
         supposed = self.plan(second, "LEAVE", "n4")
-        self.assertGreater(supposed["copies-to-make"], 300)
+        self.assertGreater(supposed["replicas-to-create"], 300)
         self.assertGreaterEqual(supposed["seconds-left"], 1)
         self.assertRegex(supposed["nodes"]["n4"], r"^\d+ -> 0 copies$")
         self.assertEqual(self.plan(second)["to-move"], 0)
-        self.assertEqual(second.ask("CONFIG", "SET", "moves-per-second", "50"), "OK")
+        self.assertEqual(second.ask("CONFIG", "SET", "rebalance-rate", "50"), "OK")
         self.assertEqual(first.ask("CLUSTER", "LEAVE", "n4"), "OK")
-        cluster.wait(lambda: self.plan(third).get("copies-made", 0) > 20, "copies move", MOVE_S)
+        cluster.wait(lambda: self.plan(third).get("replicas-created", 0) > 20, "replicas move",
+                     MOVE_S)
         self.assertIn("MOVES", third.ask("NODES")[0])
 
         # Paused, it stays so when the leader is another one.
-        self.assertEqual(second.ask("CLUSTER", "MOVES", "PAUSE"), "OK")
+        self.assertEqual(second.ask("CLUSTER", "REBALANCE", "PAUSE"), "OK")
         cluster.wait(lambda: all(self.plan(node).get("moving") == 0 for node in cluster.up),
                      "nothing moves", JOIN_S)
         left = self.plan(first)["to-move"]
@@ -58,12 +59,12 @@ class Moves(ClusterTest):
         self.assertEqual(leader.ask("CLUSTER", "FAILOVER"), "OK")
         cluster.wait(lambda: cluster.leader() not in (None, leader), "another leader", JOIN_S)
         for node in cluster.up:
-            self.assertEqual(node.info("cluster")["cluster_moves"], "paused")
+            self.assertEqual(node.info("cluster")["cluster_rebalancing"], "paused")
         self.assertEqual(self.plan(first)["to-move"], left)
 
         self.assertEqual(third.ask("CLUSTER", "CANCEL"), "OK")
-        self.assertEqual(third.ask("CLUSTER", "MOVES", "RESUME"), "OK")
-        self.assertEqual(first.ask("CONFIG", "SET", "moves-per-second", "0"), "OK")
+        self.assertEqual(third.ask("CLUSTER", "REBALANCE", "RESUME"), "OK")
+        self.assertEqual(first.ask("CONFIG", "SET", "rebalance-rate", "0"), "OK")
         self.settle(cluster, "the fourth node has its copies again")
         self.assertEqual(fourth.state_of("n4"), "ALIVE")
         with self.assertRaisesRegex(AssertionError, "nothing to cancel"):
@@ -71,7 +72,7 @@ class Moves(ClusterTest):
 
         for factor in ("2", "3", "2"):
             self.assertEqual(second.ask("CONFIG", "SET", "replication-factor", factor), "OK")
-            cluster.wait(lambda: str(self.plan(first).get("copies-of-each")) == factor,
+            cluster.wait(lambda: str(self.plan(first).get("replication-factor")) == factor,
                          f"{factor} copies of each", MOVE_S)
             self.settle(cluster, f"all have {factor} copies")
             for node in cluster.up:

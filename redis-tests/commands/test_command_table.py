@@ -10,7 +10,7 @@ from support.harness import quoris_is_oracle
 # Later ones of Redis and Valkey come last.
 OURS_ALONE = {"waitaof", "cluster|myshardid",
               "nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
-              "cluster|leave", "cluster|moves", "cluster|plan", "cluster|rebalance",
+              "cluster|leave", "cluster|plan", "cluster|rebalance",
               "cluster|remove", "cluster|config", "cluster|split", "cluster|acknowledge",
               "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",

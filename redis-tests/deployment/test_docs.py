@@ -32,7 +32,7 @@ await() {
   until redis-cli -p "$1" EXISTS key 2>&1 | grep -Eq '^[01]$|is forming'; do sleep 0.02; done
 }
 may_owe() {
-  until redis-cli -p "$1" INFO replication | grep -q may_owe_writes:1; do sleep 0.02; done
+  until redis-cli -p "$1" INFO replication | grep -q may_store_hints:1; do sleep 0.02; done
 }
 formed() { until redis-cli -p "$1" INFO persistence | grep -q '^loading:0'; do sleep 0.02; done; }
 pid_of() { redis-cli -p "$1" INFO server | grep ^process_id: | tr -dc 0-9; }

@@ -77,7 +77,7 @@ class LargeValues(ToolTest, MovingTest):
         cluster = self.cluster(1, *LIMITS, *CLIENT_LIMITS)
         first = cluster.nodes[0]
         self.follow(first, imported)
-        self.assertEqual(info_of(first)["master_full_copies"], "1")
+        self.assertEqual(info_of(first)["master_full_syncs"], "1")
         self.switch(first)
         self.check_peak("a cluster's REPLICAOF", imported, first)
 

@@ -36,7 +36,7 @@ class ReplicaofTest(MovingTest):
         writer.stop()
         self.wait_in_line(target, source)
         self.assertEqual(info_of(target)["master_not_taken"], "0")
-        self.assertEqual(info_of(target)["master_full_copies"], "1")
+        self.assertEqual(info_of(target)["master_full_syncs"], "1")
         self.assertEqual(info_of(target)["master_full_syncs"], "1")
         self.switch(target)
         self.assertGreater(check_same(self, source, target, databases=3), 6 * KEYS)
@@ -62,7 +62,7 @@ class ReplicaofTest(MovingTest):
                 wait_until(lambda: info_of(target)["master_link_status"] == "up", "it is back")
         writer.stop()
         self.wait_in_line(target, source)
-        self.assertEqual(info_of(target)["master_full_copies"], "1")
+        self.assertEqual(info_of(target)["master_full_syncs"], "1")
         self.switch(target)
         check_same(self, source, target)
 

@@ -40,18 +40,17 @@ class Explained(ClusterTest):
                 self.assertEqual(told[same], place[same])
             self.assertEqual(told["serving"], 1)
             self.assertEqual(told["partitions"], 512 if self.SHAPE == SHARDED else 1)
-            copies = told["copies"]
+            copies = told["replicas"]
             self.assertEqual(sorted(copy["name"] for copy in copies), ["n1", "n2", "n3"])
-            self.assertEqual([copy["part"] for copy in copies], ["primary", "replica", "replica"])
-            self.assertEqual({(copy["answered"], copy["in-line"], copy["lag"]) for copy in copies},
+            self.assertEqual([copy["role"] for copy in copies], ["primary", "replica", "replica"])
+            self.assertEqual({(copy["answered"], copy["in-sync"], copy["lag"]) for copy in copies},
                              {(1, 1, 0)})
             self.assertEqual(len({copy["version"] for copy in copies}), 1)
             self.assertGreater(copies[0]["version"], 0)
         with first.client() as client:
             flat = client.call("EXPLAIN", "greeting")
         self.assertEqual(flat[::2], [b"slot", b"partition", b"epoch", b"primary", b"serving",
-                                     b"owed", b"copies", b"partitions", b"hint-pending",
-                                     b"replicas"])
+                                     b"hint-pending", b"replicas", b"partitions"])
 
     def test_a_node_that_is_held_still_is_shown_and_lags(self):
         key = "key"
@@ -60,14 +59,14 @@ class Explained(ClusterTest):
         try:
             self.assertEqual(node.ask("SET", key, "v"), "OK")
             told = self.shared.wait(lambda: node.ask("EXPLAIN", key), "it is explained", SILENT_S)
-            self.assertEqual({copy["name"]: copy["answered"] for copy in told["copies"]},
+            self.assertEqual({copy["name"]: copy["answered"] for copy in told["replicas"]},
                              {node.name: 1, other.name: 1, held.name: 0})
             self.assertEqual(node.ask("WAITCONVERGED", "50"), 0)
         finally:
             held.release()
         self.shared.wait_agreed(3)
         self.assertEqual(node.ask("WAITCONVERGED", "20000"), 1)
-        lag = node.info("replication")[f"copies_at{self.number_of(held)}"]
+        lag = node.info("replication")[f"replicas_at{self.number_of(held)}"]
         self.assertRegex(lag, r"lag=0,lag_bytes=0,lag_ms=0$")
         self.shared.wait_settled()
 

@@ -69,7 +69,7 @@ class Alone(ServerTest, MetricsTest):
         self.assertEqual(counts, sorted(counts))
         self.assertEqual(counts[-1], 50)
         self.assertAlmostEqual(metrics["redis_memory_used_bytes"][None],
-                               status["figures"]["memory"], delta=1 << 20)
+                               status["stats"]["memory"], delta=1 << 20)
 
     def test_system_memory_is_that_of_the_machine(self):
         metrics = read_metrics(self.client.call("METRICS"))

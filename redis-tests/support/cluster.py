@@ -404,7 +404,7 @@ class Cluster:
     def cut_off(self, node):
         """Nothing gets through between the node and the others, and it knows: it takes writes at
         ANY alone. There may be a key `asked` then."""
-        self.wait(lambda: node.info("replication").get("may_owe_writes") == "1",
+        self.wait(lambda: node.info("replication").get("may_store_hints") == "1",
                   "it knows that all know of such writes", TAKES_OWED_S)
         assert node.ask("FAULT", "PARTITION", *[each.name for each in self.others(node)]) == "OK"
         self.wait(lambda: "UNAVAILABLE" in node.reply("SET", "asked", "1"),

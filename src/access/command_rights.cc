@@ -80,7 +80,9 @@ RuleOutcome CommandRights::apply(std::string_view rule, const RuleContext& conte
     problem = RuleProblem::unknown_command;
   }
   if (!problem) record(rule);
-  const bool may_be_unknown = context.skips_unknown || is_only_in_redis(name);
+  // Stored ACL files may have rules for the removed CLUSTER MOVES, and must still load.
+  const bool may_be_unknown = context.skips_unknown || is_only_in_redis(name) ||
+                              equals_ignoring_case(name, "cluster|moves");
   if (problem == RuleProblem::unknown_command && may_be_unknown) return std::nullopt;
   return problem;
 }

@@ -78,17 +78,8 @@ void JsonWriter::null() {
   out_ += "null";
 }
 
-void JsonWriter::alias(std::string_view member) {
-  QUORIS_ASSERT(!has_values_.empty() && has_values_.back());
-  const std::string value = out_.substr(value_start_);
-  name(member);
-  separate();
-  out_ += value;
-}
-
 void JsonWriter::begin(char bracket) {
   separate();
-  starts_.push_back(out_.size());
   out_ += bracket;
   has_values_.push_back(false);
 }
@@ -97,14 +88,11 @@ void JsonWriter::end(char bracket) {
   QUORIS_ASSERT(!has_values_.empty() && !is_named_);
   out_ += bracket;
   has_values_.pop_back();
-  value_start_ = starts_.back();
-  starts_.pop_back();
 }
 
 void JsonWriter::separate() {
   if (is_named_) {
     is_named_ = false;
-    value_start_ = out_.size();
     return;
   }
   if (has_values_.empty()) return;

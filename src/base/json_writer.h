@@ -60,9 +60,6 @@ class JsonWriter {
     boolean(value);
   }
 
-  // Repeats the value that was just completed under another name. REQUIRES: in an object.
-  void alias(std::string_view member);
-
  private:
   void begin(char bracket);
   void end(char bracket);
@@ -71,8 +68,6 @@ class JsonWriter {
 
   std::string& out_;
   std::vector<bool> has_values_;  // of the open brackets, the innermost last
-  std::vector<size_t> starts_;    // offsets of the open brackets in `out_`
-  size_t value_start_ = 0;        // offset of the latest member's value
   bool is_named_ = false;         // a name stands before the next value
 };
 

@@ -43,9 +43,9 @@ std::optional<PlacementSetting> placement_setting_of(const SettingRow& row, Node
   return std::nullopt;
 }
 
-// The map keeps a renamed setting under the name that nodes of older versions read.
+// The map stores rebalance-rate under its first name.
 std::string_view name_in_map(const SettingRow& row) {
-  return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
+  return row.name == "rebalance-rate" ? topology::kMoveRateSetting : row.name;
 }
 
 // Some defaults apply only to new clusters, which record them. Returns what older clusters use.

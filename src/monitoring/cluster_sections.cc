@@ -69,10 +69,8 @@ void write_consistency_section(MonitoringParts& node, InfoWriter& out) {
   SharedData* const shared = node.shared_data;
   if (shared == nullptr) return;
   const member::ReplicationStats total = shared->replication().status().total;
-  out.add(Aliased{"consistency_replicas_compared", "consistency_copies_compared"},
-          total.replicas_compared);
-  out.add(Aliased{"consistency_replicas_differed", "consistency_copies_differed"},
-          total.replicas_differed);
+  out.add("consistency_replicas_compared", total.replicas_compared);
+  out.add("consistency_replicas_differed", total.replicas_differed);
   out.add("consistency_values_compared", total.values_compared);
   out.add("consistency_values_differed", total.leaves_differed);
 }
@@ -127,12 +125,10 @@ void write_cluster_section(MonitoringParts& node, ClientPort port, InfoWriter& o
   out.add("cluster_partitions_moving", moving);
   if (cluster->is_member()) {
     const topology::MoveStats moves = node.moves->stats();
-    out.add(Aliased{"cluster_rebalancing", "cluster_moves"},
-            moves.is_paused ? "paused" : "running");
-    out.add(Aliased{"cluster_replicas_created", "cluster_copies_made"}, moves.done);
-    out.add(Aliased{"cluster_replicas_to_create", "cluster_copies_to_make"}, moves.left);
-    out.add(Aliased{"cluster_rebalancing_seconds_left", "cluster_moves_seconds_left"},
-            moves.seconds_left);
+    out.add("cluster_rebalancing", moves.is_paused ? "paused" : "running");
+    out.add("cluster_replicas_created", moves.done);
+    out.add("cluster_replicas_to_create", moves.left);
+    out.add("cluster_rebalancing_seconds_left", moves.seconds_left);
   }
   out.add("cluster_replication_wanted", map.replication_wanted);
   out.add("cluster_replication_in_force", map.replication_in_force);
@@ -144,24 +140,18 @@ void write_cluster_section(MonitoringParts& node, ClientPort port, InfoWriter& o
 
 namespace {
 
-// These lines have field names inside their values, so they are written once per set of names.
 void write_replica_lines(const member::Replication& replication, const topology::ClusterMap& map,
                          const LocalReplicaCounts& local, InfoWriter& out) {
-  constexpr Aliased kReplicas{"replicas", "copies"};
-  constexpr Aliased kInSync{"in_sync", "in_line"};
-  const std::vector<member::PeerProgress> peers = replication.peer_progress();
-  for (const auto spelling : {&Aliased::name, &Aliased::alias}) {
-    const std::string_view replicas = kReplicas.*spelling;
-    const std::string_view in_sync = kInSync.*spelling;
-    out.line("{0}_here:{0}={1},{2}={3}", replicas, local.held, in_sync, local.in_sync);
-    // Like Redis's slave0 and slave1, the lines are numbered, here by the stable node number.
-    for (const member::PeerProgress& peer : peers) {
-      const topology::Member* const member = map.find(peer.node);
-      out.line("{}_at{}:name={},state={},full={},{}={},{}={},lag={},lag_bytes={},lag_ms={}",
-               replicas, raw(peer.node), member != nullptr ? member->name : std::string(),
-               state_of(peer), peer.is_full ? 1 : 0, replicas, peer.replicas, in_sync, peer.in_sync,
-               peer.lag, peer.lag_bytes, peer.lag_us / kUsPerMs);
-    }
+  out.line("replicas_here:replicas={},in_sync={}", local.held, local.in_sync);
+  // Like Redis's slave0 and slave1, the lines are numbered, here by the stable node number.
+  for (const member::PeerProgress& peer : replication.peer_progress()) {
+    const topology::Member* const member = map.find(peer.node);
+    out.line(
+        "replicas_at{}:name={},state={},full={},replicas={},in_sync={},lag={},lag_bytes={},"
+        "lag_ms={}",
+        raw(peer.node), member != nullptr ? member->name : std::string(), state_of(peer),
+        peer.is_full ? 1 : 0, peer.replicas, peer.in_sync, peer.lag, peer.lag_bytes,
+        peer.lag_us / kUsPerMs);
   }
 }
 
@@ -172,27 +162,27 @@ void write_replica_info(MonitoringParts& node, InfoWriter& out) {
   const member::Replication& replication = node.shared_data->replication();
   const topology::ClusterMap& map = node.runtime.cluster()->map();
   const LocalReplicaCounts replicas = local_replica_counts(node);
-  out.add(Aliased{"partitions_led", "copies_led"}, replicas.led);
+  out.add("partitions_led", replicas.led);
   write_replica_lines(replication, map, replicas, out);
-  out.add(Aliased{"relay_routes", "copies_routes"}, format_routes(map, replication.routes()));
+  out.add("relay_routes", format_routes(map, replication.routes()));
   const member::ReplicationStatus shown = replication.status();
-  out.add(Aliased{"resyncs_sending", "copies_walks_given"}, shown.resyncs.outgoing);
-  out.add(Aliased{"resyncs_waiting", "copies_walks_waiting"}, shown.resyncs.waiting);
-  out.add(Aliased{"resyncs_receiving", "copies_walks_taken"}, shown.resyncs.incoming);
+  out.add("resyncs_sending", shown.resyncs.outgoing);
+  out.add("resyncs_waiting", shown.resyncs.waiting);
+  out.add("resyncs_receiving", shown.resyncs.incoming);
   const member::ReplicationStats& total = shown.total;
-  out.add(Aliased{"backlog_changes_resent", "copies_changes_resent"}, total.tail_changes);
-  out.add(Aliased{"resync_keys_sent", "copies_keys_sent"}, total.resync_keys_sent);
-  out.add(Aliased{"resync_keys_received", "copies_keys_taken"}, total.resync_keys_received);
-  out.add(Aliased{"possible_losses", "copies_possible_losses"}, total.losses);
-  out.add(Aliased{"replicas_compared", "copies_compared"}, total.replicas_compared);
-  out.add(Aliased{"replicas_differed", "copies_differed"}, total.replicas_differed);
+  out.add("backlog_changes_resent", total.tail_changes);
+  out.add("resync_keys_sent", total.resync_keys_sent);
+  out.add("resync_keys_received", total.resync_keys_received);
+  out.add("possible_losses", total.losses);
+  out.add("replicas_compared", total.replicas_compared);
+  out.add("replicas_differed", total.replicas_differed);
   out.add("repairs", total.repairs);
   out.add("read_repairs", total.read_repairs);
   out.add("keys_repaired", total.keys_repaired);
   out.add("local_replica_reads", node.shared_data->router().reader().reads());
   out.add("primary_reads", node.shared_data->router().primary_reads());
-  out.add(Aliased{"replica_quorum_reads", "copies_reads_agreed"}, shown.reads_agreed);
-  out.add(Aliased{"replication_memory", "copies_memory"}, shown.memory);
+  out.add("replica_quorum_reads", shown.reads_agreed);
+  out.add("replication_memory", shown.memory);
   out.add("request_retries", shown.retries);
   out.add("open_requests", node.shared_data->backpressure().open_requests());
   out.add("overload_pauses", node.shared_data->backpressure().pauses());

@@ -410,10 +410,10 @@ void write_replication(MonitoringParts& node, ClientPort port, InfoWriter& out) 
   SharedData* const shared = node.shared_data;
   if (shared == nullptr || !shared->has_begun()) return;
   const member::ReplicationStatus replicas = shared->replication().status();
-  out.add(Aliased{"may_store_hints", "may_owe_writes"}, replicas.may_store_hints ? 1 : 0);
-  out.add(Aliased{"hints_pending", "owed_writes"}, replicas.pending_hints);
-  out.add(Aliased{"write_conflicts", "owed_writes_lost"}, replicas.lost_writes);
-  out.add(Aliased{"tombstones", "remembered_removals"}, replicas.tombstones);
+  out.add("may_store_hints", replicas.may_store_hints ? 1 : 0);
+  out.add("hints_pending", replicas.pending_hints);
+  out.add("write_conflicts", replicas.lost_writes);
+  out.add("tombstones", replicas.tombstones);
 }
 
 void write_cpu(MonitoringParts& node, InfoWriter& out) {

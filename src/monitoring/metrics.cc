@@ -1,7 +1,5 @@
 #include "monitoring/metrics.h"
 
-#include <fmt/format.h>
-
 #include "monitoring/following_report.h"
 #include "monitoring/metric_writer.h"
 #include "monitoring/scrape.h"
@@ -22,13 +20,6 @@ void write_metric(const Metric& metric, const Scrape& scrape, MetricWriter& out)
   }
 }
 
-void write_metric_alias(Metric metric, const Scrape& scrape, MetricWriter& out) {
-  const std::string help = fmt::format("Deprecated alias of {}.", metric.name);
-  metric.name = metric.alias;
-  metric.help = help;
-  write_metric(metric, scrape, out);
-}
-
 }  // namespace
 
 std::string metrics_text(MonitoringParts& node) {
@@ -41,7 +32,6 @@ std::string metrics_text(MonitoringParts& node) {
     for (const Metric& metric : metrics) {
       if (metric.of_cluster && !scrape.is_member) continue;
       write_metric(metric, scrape, out);
-      if (!metric.alias.empty()) write_metric_alias(metric, scrape, out);
     }
   }
   return text;

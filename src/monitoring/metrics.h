@@ -23,7 +23,6 @@ enum class MetricKind : uint8_t { gauge, counter, histogram };
 
 struct Metric {
   std::string_view name;
-  std::string_view alias = {};  // a deprecated name, exported with the same samples
   MetricKind kind = MetricKind::gauge;
   std::string_view help;
   bool of_cluster = false;  // a node that runs alone has none

@@ -97,7 +97,6 @@ void write_moves(const Look& look, JsonWriter& out) {
   out.boolean("paused", look.plan.moves.is_paused);
   out.number("seconds_left", look.plan.moves.seconds_left);
   out.end_object();
-  out.alias("moves");
 }
 
 void write_cluster(const Look& look, JsonWriter& out) {
@@ -158,7 +157,6 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   out.text("version", member.program);
   out.number("primaries", holding.primary);
   out.number("replicas", holding.replica);
-  out.alias("copies");
   out.number("arriving", holding.coming);
   optional_number(out, "keys", details.keys);
   optional_number(out, "memory", load(&member::NodeLoad::memory));
@@ -254,7 +252,6 @@ void write_upkeep(const Look& look, JsonWriter& out) {
   const member::ReplicationStatus replicas =
       replication == nullptr ? member::ReplicationStatus() : replication->status();
   out.number("hints_pending", replicas.pending_hints);
-  out.alias("owed_writes");
   out.number("conflicts", replicas.lost_writes);
   out.number("repairs", replicas.total.repairs);
   out.number("keys_repaired", replicas.total.keys_repaired);
@@ -288,7 +285,6 @@ void write_figures(const Look& look, JsonWriter& out) {
   write_log(node, out);
   write_disk_use(node, out);
   out.end_object();
-  out.alias("figures");
 }
 
 std::string one_line(const std::vector<std::string>& arguments) {

@@ -155,11 +155,11 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.number("map-version", details[i].map_version);
     fields.number("keys", details[i].keys);
     fields.number("partitions-behind", details[i].behind);
-    fields.text(Aliased{"version", "program"}, member.program);
+    fields.text("version", member.program);
     fields.text("raft", details[i].raft);
     fields.number("failures-tolerated", tolerated);
-    fields.number(Aliased{"replicas-moved", "copies-moved"}, moving_replicas_of(moves, i).done);
-    fields.number(Aliased{"replicas-to-move", "copies-to-move"}, moving_replicas_of(moves, i).left);
+    fields.number("replicas-moved", moving_replicas_of(moves, i).done);
+    fields.number("replicas-to-move", moving_replicas_of(moves, i).left);
     fields.text("degraded", degraded_text(view.map(), member));
     fields.text("slots-address", slots_address(view.map(), member));
   }
@@ -230,17 +230,17 @@ void write_plan(Fields& fields, const ClusterMap& map, const PlanStatus& shown) 
   resp::ReplyWriter& reply = fields.reply();
   fields.text("state", state.is_settled ? "settled" : "unsettled");
   fields.number("partitions", map.partitions.size());
-  fields.number(Aliased{"replication-factor", "copies-of-each"}, map.replication_in_force);
+  fields.number("replication-factor", map.replication_in_force);
   fields.number("failures-tolerated", shown.failures_tolerated);
   fields.number("moving", plan.moving);
   fields.number("to-move", plan.moves.size());
   fields.number("to-hand-over", plan.handovers.size());
   fields.number("blocked", plan.blocked);
   fields.number("behind", state.behind);
-  fields.number(Aliased{"replicas-down", "copies-down"}, state.down);
-  fields.text(Aliased{"rebalancing", "moves"}, shown.moves.is_paused ? "paused" : "running");
-  fields.number(Aliased{"replicas-created", "copies-made"}, shown.moves.done);
-  fields.number(Aliased{"replicas-to-create", "copies-to-make"}, shown.moves.left);
+  fields.number("replicas-down", state.down);
+  fields.text("rebalancing", shown.moves.is_paused ? "paused" : "running");
+  fields.number("replicas-created", shown.moves.done);
+  fields.number("replicas-to-create", shown.moves.left);
   fields.number("seconds-left", shown.moves.seconds_left);
   fields.begin("nodes");
   write_changes(reply, map, plan);

@@ -94,7 +94,7 @@ TEST_CASE("replica: a snapshot that can't be read leaves what is here", "[replic
   copying.source.say(copying.node,
                      fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kId, newer.size(), newer));
   CHECK(copying.info("master_link_problem").find("newer than this release") != std::string::npos);
-  CHECK(copying.info("master_full_copies") == "1");
+  CHECK(copying.info("master_full_syncs") == "1");
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
 }
 
@@ -124,7 +124,7 @@ TEST_CASE("replica: after a lost link it asks for what it missed", "[replica]") 
   copying.source.say(copying.node, "+CONTINUE\r\n" + request({"MULTI"}) + request({"INCR", "a"}) +
                                        request({"INCR", "a"}) + request({"EXEC"}));
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n4\r\n");
-  CHECK(copying.info("master_full_copies") == "1");
+  CHECK(copying.info("master_full_syncs") == "1");
 }
 
 TEST_CASE("replica: a partial sync learns the source's version", "[replica]") {

@@ -306,7 +306,7 @@ void handle_cluster_help(NodeContext& context) {
       "     [REPLICATION-FACTOR <n>] [SPLIT]",
       "    Shows current or proposed rebalancing and its estimated duration.",
       "REBALANCE PAUSE|RESUME",
-      "    Pauses or resumes the rebalancing of partitions. MOVES is a deprecated alias.",
+      "    Pauses or resumes the rebalancing of partitions.",
       "REMOVE <node> [FORCE]",
       "    Permanently removes a node that is down. If that may lose data, it needs FORCE.",
       "REPLICAS <id>",

@@ -64,9 +64,9 @@ void write_replica_row(resp::ReplyWriter& reply, const topology::ClusterMap& map
   Fields fields(reply);
   fields.number("number", raw(node));
   fields.text("name", member == nullptr ? std::string() : member->name);
-  fields.text(Aliased{"role", "part"}, part_of(explanation.entry, node));
+  fields.text("role", part_of(explanation.entry, node));
   fields.number("answered", replica == nullptr ? 0 : 1);
-  fields.number(Aliased{"in-sync", "in-line"}, row.in_sync);
+  fields.number("in-sync", row.in_sync);
   fields.number("epoch", row.epoch);
   fields.number("position", row.position);
   fields.number("lag", row.lag);
@@ -98,12 +98,10 @@ void write_explanation(resp::ReplyWriter& reply, const topology::ClusterMap& map
   fields.number("epoch", raw(explanation.entry.epoch));
   fields.text("primary", name_and_address(map, primary));
   fields.number("serving", leading != nullptr && leading->is_serving ? 1 : 0);
-  fields.number(Aliased{"hint-pending", "owed"}, explanation.has_hint ? 1 : 0);
-  fields.aliased(Aliased{"replicas", "copies"}, [&](std::string_view name) {
-    fields.begin(name);
-    reply.array(nodes.size());
-    for (const NodeNumber node : nodes) write_replica_row(reply, map, explanation, node, now_ms);
-  });
+  fields.number("hint-pending", explanation.has_hint ? 1 : 0);
+  fields.begin("replicas");
+  reply.array(nodes.size());
+  for (const NodeNumber node : nodes) write_replica_row(reply, map, explanation, node, now_ms);
   fields.number("partitions", std::max<size_t>(map.partitions.size(), 1));  // 1 if standalone
   if (!explanation.group.empty()) fields.text("group", explanation.group);
 }

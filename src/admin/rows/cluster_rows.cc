@@ -306,15 +306,6 @@ constexpr CommandSpec rebalance() {
           .node_handler = &handle_cluster_moves};
 }
 
-constexpr CommandSpec moves_alias() {
-  CommandSpec row = rebalance();
-  row.name = "MOVES";
-  row.since = "0.1.0";
-  row.deprecated_since = "0.2.0";
-  row.replaced_by = "`CLUSTER REBALANCE`";
-  return row;
-}
-
 constexpr CommandSpec plan() {
   CommandSpec row =
       report("PLAN", "Shows current or proposed rebalancing and its estimated duration.",
@@ -431,7 +422,6 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .node_handler = &handle_cluster_leave},
     since_7(report("LINKS", "Lists the open connections with other nodes.", &handle_cluster_links)),
     meet(),
-    moves_alias(),
     {.name = "MYID",
      .arity = 2,
      .flags = stale,

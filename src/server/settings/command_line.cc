@@ -463,7 +463,7 @@ std::vector<Assignment> parse_environment(std::span<const std::string> environme
     if (!known) {
       assignment.where = shown_word(variable) + " in the environment";
       assignment.problem = describe_unknown(setting, "setting", &environment_name);
-      assignment.is_harmless = true;
+      assignment.is_harmless = successor_of_setting(setting).empty();
     }
     found.push_back(std::move(assignment));
   }

@@ -270,12 +270,19 @@ std::string_view nearest_setting(std::string_view name) {
   return nearest;
 }
 
+std::string_view successor_of_setting(std::string_view name) {
+  return equals_ignoring_case(name, "moves-per-second") ? "rebalance-rate" : "";
+}
+
 std::string describe_unknown(std::string_view name, std::string_view thing,
                              const std::function<std::string(std::string_view)>& spell) {
   if (is_redis_only_setting(name)) {
     const std::string_view instead = instead_of_redis_setting(name);
     return fmt::format("Redis has this setting, Quoris doesn't{}{}", instead.empty() ? "" : ": ",
                        instead);
+  }
+  if (const std::string_view successor = successor_of_setting(name); !successor.empty()) {
+    return fmt::format("this {} was renamed to {}", thing, spell(successor));
   }
   const std::string_view nearest = nearest_setting(name);
   if (nearest.empty()) return fmt::format("there is no such {}", thing);

@@ -156,6 +156,9 @@ struct SettingRow {
 // By name or alias, whatever the case; null: no such setting.
 [[nodiscard]] const SettingRow* find_setting(std::string_view name);
 
+// Returns the current name of a setting whose old name is refused, or else an empty string.
+[[nodiscard]] std::string_view successor_of_setting(std::string_view name);
+
 // The name (or alias) that is most like `name`; empty when none is.
 [[nodiscard]] std::string_view nearest_setting(std::string_view name);
 

@@ -660,7 +660,6 @@ constexpr SettingRow kRows[] = {
              "partition. A background scrub also rereads and compares the values in memory, "
              "which takes a few milliseconds per second. 0: never."},
     {.name = "rebalance-rate",
-     .alias = "moves-per-second",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind = Integer{.field = &V::moves_per_second, .low = 0, .high = int64_t{topology::kSlots}},

@@ -77,6 +77,8 @@ Status check_without_effect(std::string_view name, std::string_view value) {
   const std::string word(value);
   const ConfigSet answer =
       is_redis_only_setting(name) ? config_set_in_redis(name) : ConfigSet::does_not_know;
+  if (const std::string_view successor = successor_of_setting(name); !successor.empty())
+    return config_set_failed(name, fmt::format("this setting was renamed to '{}'", successor));
   if (asks_for_threads(name, value)) {
     return config_set_failed(
         name, fmt::format("can't set immutable config: {}", instead_of_redis_setting(name)));

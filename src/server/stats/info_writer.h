@@ -9,7 +9,6 @@
 #include <type_traits>
 
 #include "base/append_format.h"
-#include "server/stats/aliased_name.h"
 
 namespace quoris::server {
 
@@ -30,12 +29,6 @@ class InfoWriter {
     } else {
       append_format(out_, "{}:{}\r\n", name, value);
     }
-  }
-
-  template <class T>
-  void add(const Aliased& field, const T& value) {
-    add(field.name, value);
-    add(field.alias, value);
   }
 
   // Adds a number with as many decimals as Redis shows there.

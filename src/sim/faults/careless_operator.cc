@@ -114,7 +114,7 @@ void CarelessOperator::do_anything(size_t node) {
     case 4:
       return tell_leader({"CLUSTER", "FAILOVER", word_of(number_of(node))});
     case 5:
-      return send(node, {"CLUSTER", "MOVES", rng_.chance(400) ? "PAUSE" : "RESUME"});
+      return send(node, {"CLUSTER", "REBALANCE", rng_.chance(400) ? "PAUSE" : "RESUME"});
     case 6:
       return set("weight", rng_.between(1, topology::kWeightMax));
     case 7:
@@ -184,7 +184,7 @@ void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
 
 void CarelessOperator::clean_up(const topology::ClusterMap& map) {
   clean_up_us_ = world_.now_us() + kRetryUs;
-  if (topology::are_moves_paused(map)) tell_leader({"CLUSTER", "MOVES", "RESUME"});
+  if (topology::are_moves_paused(map)) tell_leader({"CLUSTER", "REBALANCE", "RESUME"});
   const Machine* leader = leader_of(world_);
   if (leader == nullptr) return;
   // A removed node that had not stored its admission may have been admitted again as it retired.

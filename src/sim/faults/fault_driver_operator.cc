@@ -61,9 +61,9 @@ void FaultDriver::begin_by_operator(const Planned& planned) {
   }
   const bool pauses = rng.chance(500);
   if (pauses) {
-    careless().tell_leader({"CLUSTER", "MOVES", "PAUSE"});
+    careless().tell_leader({"CLUSTER", "REBALANCE", "PAUSE"});
     world_.queue().schedule(kWhilePausedUs + planned.lasts_us / 2, [this] {
-      careless().tell_leader({"CLUSTER", "MOVES", "RESUME"});
+      careless().tell_leader({"CLUSTER", "REBALANCE", "RESUME"});
     });
   }
   for (const size_t node : victims) careless().leave(node);

@@ -64,7 +64,7 @@ enum class FaultKind : uint8_t {
   cancel_wish,        // partitions are to move, and the operator has second thoughts
   leave_and_fail,     // nodes are told to leave, and are then frozen, killed or cut off
   remove_down,        // nodes fail and are removed, by force now and then; they come back later
-  any_command,        // LEAVE, REMOVE, CANCEL, FAILOVER, MOVES; another factor, weight or rack
+  any_command,        // LEAVE, REMOVE, CANCEL, FAILOVER, REBALANCE; a new factor, weight, rack
   count_of_kinds,
 };
 

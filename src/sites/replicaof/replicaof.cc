@@ -245,7 +245,7 @@ void Replicaof::write_more_info(InfoWriter& out) const {
   const SourceStatus link = status();
   out.add("master_link_problem", link.problem);
   if (!knows_status()) return;
-  out.add(Aliased{"master_full_syncs", "master_full_copies"}, link.full_syncs);
+  out.add("master_full_syncs", link.full_syncs);
   out.add("master_not_taken", link.not_taken);
   out.add("master_not_taken_kinds", link.not_taken_kinds);
   out.add("master_missing_data", link.missing_data);

@@ -128,10 +128,6 @@ Status BackupSource::read_members(Client& server) {
     if (address && std::ranges::count(client.addresses, *address) == 0) {
       client.addresses.push_back(*address);
     }
-    if (!field_of(node, "program").text.starts_with("0.1.")) continue;
-    env_.print(
-        fmt::format("WARNING: {} runs release 0.1, so the backup may hold part of a transaction",
-                    field_of(node, "name").text));
   }
   return ok();
 }

@@ -56,9 +56,9 @@ void describe_plan(const resp::Value& nodes, const resp::Value& plan, StatusFind
   const std::string split_detail = field_of(plan, "split-detail").text;
   if (field_of(plan, "split").text == "unsplit" && !split_detail.empty())
     report.details.push_back("not split: " + split_detail);
-  report.details.push_back(
-      fmt::format("partitions: {}, replication factor: {}, failures tolerated: {}",
-                  number("partitions"), number("copies-of-each"), number("failures-tolerated")));
+  report.details.push_back(fmt::format(
+      "partitions: {}, replication factor: {}, failures tolerated: {}", number("partitions"),
+      number("replication-factor"), number("failures-tolerated")));
   const resp::Value warnings = field_of(plan, "warnings");
   for (const resp::Value& warning : warnings.items)
     report.details.push_back("warning: " + warning.text);

@@ -141,7 +141,7 @@ TEST_CASE("buffers: a pipeline of large writes waits for its replicas", "[server
   }));
   CHECK(client.received() == times_over(kWrites, "+OK\r\n"));
   // No replica of the first node fell so far behind that changes were dropped.
-  CHECK(has(members.ask(0, {"INFO", "replication"}), "copies_changes_resent:0\r\n"));
+  CHECK(has(members.ask(0, {"INFO", "replication"}), "backlog_changes_resent:0\r\n"));
 }
 
 TEST_CASE("buffers: a client is not read while its earlier commands are paused", "[server]") {

@@ -24,10 +24,10 @@ struct Departure : ThreeMembers {
 
   // The node is down before any of its replicas has moved.
   void leave_and_kill_third() {
-    REQUIRE(ask(0, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
+    REQUIRE(ask(0, {"CLUSTER", "REBALANCE", "PAUSE"}) == "+OK\r\n");
     REQUIRE(ask(0, {"CLUSTER", "LEAVE", name}) == "+OK\r\n");
     kill_third();
-    REQUIRE(ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
+    REQUIRE(ask(0, {"CLUSTER", "REBALANCE", "RESUME"}) == "+OK\r\n");
   }
 
   [[nodiscard]] std::string plan() { return ask(0, {"CLUSTER", "PLAN"}); }
@@ -65,7 +65,7 @@ TEST_CASE("LEAVE: the keys of a node that goes down while leaving wait for it", 
 TEST_CASE("LEAVE: a node that is down stays a member, as it may hold hints", "[server]") {
   Departure cluster("3");
   cluster.leave_and_kill_third();
-  REQUIRE(cluster.run_until([&] { return has(cluster.plan(), "copies-down\r\n:0\r\n"); }));
+  REQUIRE(cluster.run_until([&] { return has(cluster.plan(), "replicas-down\r\n:0\r\n"); }));
   cluster.run(1'000);
   CHECK(has(cluster.ask(0, {"NODES"}), "DOWN"));
   CHECK(cluster.ask(0, {"CLUSTER", "REMOVE", cluster.name}) == "+OK\r\n");
@@ -136,7 +136,7 @@ TEST_CASE("CLUSTER PLAN: a new cluster promises no more than it has", "[server]"
   for (const size_t node : {0, 1, 2}) static_cast<void>(members.begin_life(node));
   const auto is_complete = [&] {
     const std::string plan = members.ask(0, {"CLUSTER", "PLAN"});
-    const bool has_three = has(plan, "copies-of-each\r\n:3\r\n");
+    const bool has_three = has(plan, "replication-factor\r\n:3\r\n");
     const bool is_settled = has(plan, "\r\nsettled\r\n");
     const topology::ClusterMap& map = members.world.node(0).member().map();
     if (has(plan, "failures-tolerated\r\n:1\r\n")) REQUIRE(map.partitions[0].replicas.size() == 3);

@@ -32,7 +32,7 @@ TEST_CASE("equal copies: a node that starts again in the middle of moves holds n
   for (int i = 0; i < 100; ++i) {
     REQUIRE(members.ask(0, {"SET", fmt::format("{}", i), "v"}) == "+OK\r\n");
   }
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "moves-per-second", "4"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "rebalance-rate", "4"}) == "+OK\r\n");
   static_cast<void>(members.begin_life(3));
   REQUIRE(members.run_until(
       [&] {
@@ -43,7 +43,7 @@ TEST_CASE("equal copies: a node that starts again in the middle of moves holds n
   members.kill(restarted);
   static_cast<void>(members.begin_life(restarted));
   REQUIRE(members.run_until([&] { return members.is_settled(); }, 60'000));
-  CHECK_FALSE(has(members.ask(3, {"INFO", "replication"}), "copies_here:copies=0"));
+  CHECK_FALSE(has(members.ask(3, {"INFO", "replication"}), "replicas_here:replicas=0"));
   CHECK(members.ask(3, {"DBSIZE"}) == ":100\r\n");
   members.check_replicas(4);
 }

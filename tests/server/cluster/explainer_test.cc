@@ -23,14 +23,14 @@ TEST_CASE("EXPLAIN alone: slot and version, and the one copy", "[server]") {
   node.advance_ms(1'500);
   const Value reply = parsed(client.ask({"EXPLAIN", "foo"}));
   CHECK(field(reply, "slot").integer == 12182);
-  REQUIRE(field(reply, "copies").items.size() == 1);
-  const Value& replica = field(reply, "copies").items[0];
-  CHECK(field(replica, "part").text == "primary");
-  CHECK(field(replica, "in-line").integer == 1);
+  REQUIRE(field(reply, "replicas").items.size() == 1);
+  const Value& replica = field(reply, "replicas").items[0];
+  CHECK(field(replica, "role").text == "primary");
+  CHECK(field(replica, "in-sync").integer == 1);
   CHECK(field(replica, "version").integer > 0);
   CHECK(field(replica, "age-ms").integer == 1'500);
   const Value none = parsed(client.ask({"EXPLAIN", "absent"}));
-  CHECK(field(field(none, "copies").items[0], "version").kind == Value::Kind::null);
+  CHECK(field(field(none, "replicas").items[0], "version").kind == Value::Kind::null);
   client.ask({"MULTI"});
   CHECK(client.ask({"EXPLAIN", "foo"}).front() == '-');
 }
@@ -42,11 +42,11 @@ TEST_CASE("EXPLAIN: every node tells the same of all copies", "[server]") {
   for (const size_t asked : {0, 1, 2}) {
     const Value reply = parsed(members.ask(asked, {"EXPLAIN", "foo"}));
     CHECK(field(reply, "serving").integer == 1);
-    const std::vector<Value>& replicas = field(reply, "copies").items;
+    const std::vector<Value>& replicas = field(reply, "replicas").items;
     REQUIRE(replicas.size() == 3);
     for (const Value& replica : replicas) {
       CHECK(field(replica, "answered").integer == 1);
-      CHECK(field(replica, "in-line").integer == 1);
+      CHECK(field(replica, "in-sync").integer == 1);
       CHECK(field(replica, "lag").integer == 0);
       CHECK(field(replica, "position").integer == field(replicas[0], "position").integer);
       CHECK(field(replica, "version").integer == field(replicas[0], "version").integer);
@@ -63,7 +63,7 @@ TEST_CASE("EXPLAIN: a node that is gone is shown, and keeps nobody waiting for l
   const Value reply = parsed(members.ask(0, {"EXPLAIN", "foo"}));
   CHECK(members.now_ms() - before < 1'000);
   int64_t answered = 0;
-  for (const Value& replica : field(reply, "copies").items) {
+  for (const Value& replica : field(reply, "replicas").items) {
     const bool is_gone = field(replica, "number").integer == gone;
     CHECK(field(replica, "answered").integer == (is_gone ? 0 : 1));
     answered += field(replica, "answered").integer;

@@ -70,24 +70,24 @@ TEST_CASE("EXPLAIN: where the key belongs, and its copies, the primary's first",
   CHECK(field(reply, "epoch").integer == 7);
   CHECK(field(reply, "primary").text == "node2 10.0.0.2:7001");
   CHECK(field(reply, "serving").integer == 1);
-  CHECK(field(reply, "owed").integer == 0);
-  const std::vector<Value>& replicas = field(reply, "copies").items;
+  CHECK(field(reply, "hint-pending").integer == 0);
+  const std::vector<Value>& replicas = field(reply, "replicas").items;
   REQUIRE(replicas.size() == 4);
   CHECK(field(replicas[0], "number").integer == 2);
-  CHECK(field(replicas[0], "part").text == "primary");
+  CHECK(field(replicas[0], "role").text == "primary");
   CHECK(field(replicas[0], "lag").integer == 0);
   CHECK(field(replicas[0], "age-ms").integer == 1'000);
   CHECK(field(replicas[2], "name").text == "node3");
-  CHECK(field(replicas[2], "part").text == "replica");
-  CHECK(field(replicas[2], "in-line").integer == 1);
+  CHECK(field(replicas[2], "role").text == "replica");
+  CHECK(field(replicas[2], "in-sync").integer == 1);
   CHECK(field(replicas[2], "position").integer == 98);
   CHECK(field(replicas[2], "lag").integer == 2);
   CHECK(field(replicas[2], "version").integer == static_cast<int64_t>(version_of(5'000)));
-  CHECK(field(replicas[3], "part").text == "coming");
+  CHECK(field(replicas[3], "role").text == "coming");
 
   const Value flat = explained.reply(Protocol::resp2);
   CHECK(flat.kind == Value::Kind::array);
-  CHECK(field(field(flat, "copies").items[0], "age-ms").integer == 1'000);
+  CHECK(field(field(flat, "replicas").items[0], "age-ms").integer == 1'000);
 }
 
 TEST_CASE("EXPLAIN: a node that says nothing is shown without figures", "[server]") {
@@ -95,9 +95,9 @@ TEST_CASE("EXPLAIN: a node that says nothing is shown without figures", "[server
   explained.report(1, position(7, 98));
   const Value reply = explained.reply();
   CHECK(field(reply, "serving").integer == 0);
-  const std::vector<Value>& replicas = field(reply, "copies").items;
+  const std::vector<Value>& replicas = field(reply, "replicas").items;
   CHECK(field(replicas[0], "answered").integer == 0);
-  for (const std::string_view name : {"in-line", "epoch", "position", "lag", "version", "age-ms"}) {
+  for (const std::string_view name : {"in-sync", "epoch", "position", "lag", "version", "age-ms"}) {
     CHECK(field(replicas[0], name).kind == Value::Kind::null);
   }
   // Nobody knows how far it is behind, and it has no such key.
@@ -113,10 +113,10 @@ TEST_CASE("EXPLAIN: lag is counted where both copies are of one row", "[server]"
   explained.report(3, position(6, 103));  // a deposed primary has counted on alone
   explained.report(4, position(0, 0));
   const Value reply = explained.reply();
-  const std::vector<Value>& replicas = field(reply, "copies").items;
+  const std::vector<Value>& replicas = field(reply, "replicas").items;
   CHECK(field(replicas[1], "lag").integer == 0);
   CHECK(field(replicas[2], "lag").kind == Value::Kind::null);
-  CHECK(field(replicas[2], "in-line").integer == 0);
+  CHECK(field(replicas[2], "in-sync").integer == 0);
   CHECK(field(replicas[3], "lag").integer == 100);
 }
 
@@ -124,7 +124,7 @@ TEST_CASE("EXPLAIN: who follows another epoch is not in line", "[server]") {
   Explained explained;
   explained.report(2, position(7, 100));
   explained.explanation.reports.back().epoch = Epoch{6};
-  CHECK(field(field(explained.reply(), "copies").items[0], "in-line").integer == 0);
+  CHECK(field(field(explained.reply(), "replicas").items[0], "in-sync").integer == 0);
 }
 
 }  // namespace quoris::server

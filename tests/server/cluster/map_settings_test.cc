@@ -70,12 +70,12 @@ TEST_CASE("CONFIG SET of what the map has: one at a time, and nothing of what is
   CHECK(has_everywhere(members, "replication-factor", "3"));
 }
 
-TEST_CASE("CLUSTER CANCEL, MOVES and PLAN: a factor that is taken back", "[server]") {
+TEST_CASE("CLUSTER CANCEL, REBALANCE and PLAN: a factor that is taken back", "[server]") {
   ThreeMembers members;
   CHECK(has(members.ask(0, {"CLUSTER", "CANCEL"}), "-ERR there is nothing to cancel"));
-  CHECK(members.ask(1, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
+  CHECK(members.ask(1, {"CLUSTER", "REBALANCE", "PAUSE"}) == "+OK\r\n");
   members.run(500);
-  CHECK(has(members.ask(2, {"INFO", "cluster"}), "cluster_moves:paused"));
+  CHECK(has(members.ask(2, {"INFO", "cluster"}), "cluster_rebalancing:paused"));
   CHECK(has(members.ask(2, {"NODES"}), "MOVES"));
   const std::string supposed = members.ask(2, {"CLUSTER", "PLAN", "REPLICATION-FACTOR", "2"});
   CHECK(has(supposed, "to-move\r\n:8\r\n"));
@@ -86,7 +86,7 @@ TEST_CASE("CLUSTER CANCEL, MOVES and PLAN: a factor that is taken back", "[serve
   CHECK(has(members.ask(0, {"CLUSTER", "PLAN"}), "to-move\r\n:8\r\n"));
   CHECK(members.ask(0, {"CLUSTER", "CANCEL"}) == "+OK\r\n");
   CHECK(has_everywhere(members, "replication-factor", "3"));
-  CHECK(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"CLUSTER", "REBALANCE", "RESUME"}) == "+OK\r\n");
   CHECK(members.run_until([&] { return members.is_settled(); }, 10'000));
   CHECK_FALSE(has(members.ask(2, {"NODES"}), "MOVES"));
 }
@@ -144,7 +144,7 @@ TEST_CASE("CLUSTER PLAN: wishes that make no sense are refused, HELP names those
   CHECK(has(plan({"CLUSTER", "PLAN", "RACK", "n1", "a b"}), "-ERR a rack"));
   CHECK(has(plan({"CLUSTER", "PLAN", "LEAVE", "n1", "LEAVE", "n2", "LEAVE", "n3"}),
             "-ERR no other member would remain"));
-  CHECK(has(plan({"CLUSTER", "MOVES", "STOP"}), "-ERR syntax"));
+  CHECK(has(plan({"CLUSTER", "REBALANCE", "STOP"}), "-ERR syntax"));
 }
 
 }  // namespace quoris::server::map_settings_test

@@ -105,7 +105,7 @@ TEST_CASE("NODES FULL: a map per node, names and values in turn in RESP2", "[ser
   CHECK(field(first, "lease-left-ms").integer == 432);
   CHECK(field(first, "map-version").integer == 9);
   CHECK(field(first, "boot").integer == 1);
-  CHECK(field(first, "program").text == topology::kThisRelease);
+  CHECK(field(first, "version").text == topology::kThisRelease);
   CHECK(field(first, "raft").text == "voter");
 
   const Value& second = in_resp3.items[1];

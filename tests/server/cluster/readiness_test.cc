@@ -27,7 +27,7 @@ size_t intact_replicas(Members& members, size_t index) {
 // Moves take time only while there are keys.
 void slow_moves_down(ThreeMembers& members) {
   REQUIRE(members.ask(0, {"SET", "k", "1"}) == "+OK\r\n");
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "moves-per-second", "2"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "rebalance-rate", "2"}) == "+OK\r\n");
   members.run(1'500);
 }
 
@@ -45,14 +45,14 @@ TEST_CASE("readiness: a node with an empty disk is ready when all replicas have 
   }
   slow_moves_down(members);
   const bool is_paused = GENERATE(false, true);
-  if (is_paused) REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
+  if (is_paused) REQUIRE(members.ask(0, {"CLUSTER", "REBALANCE", "PAUSE"}) == "+OK\r\n");
   members.world.node(2).wipe();
   members.machine(2).disk().wipe();
   static_cast<void>(members.begin_life(2));
   if (is_paused) {
     REQUIRE(members.run_until([&] { return members.world.node(2).member().has_lease(); }));
     CHECK_FALSE(members.run_until([&] { return is_node_ready(members, 2); }, 500));
-    REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
+    REQUIRE(members.ask(0, {"CLUSTER", "REBALANCE", "RESUME"}) == "+OK\r\n");
   }
   REQUIRE(members.run_until([&] { return is_node_ready(members, 2); }, 30'000));
   CHECK(intact_replicas(members, 2) == ThreeMembers::kPartitions);
@@ -62,12 +62,12 @@ TEST_CASE("readiness: a restarted member waits for the replicas that are due to 
   fails_with("member: a node is ready before its replicas arrive");
   ThreeMembers members;
   members.set_factor("2");
-  REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CLUSTER", "REBALANCE", "PAUSE"}) == "+OK\r\n");
   REQUIRE(members.ask(0, {"CONFIG", "SET", "replication-factor", "3"}) == "+OK\r\n");
   members.kill(2);
   REQUIRE(members.begin_life(2));
   REQUIRE_FALSE(members.run_until([&] { return is_node_ready(members, 2); }, 3'000));
-  REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CLUSTER", "REBALANCE", "RESUME"}) == "+OK\r\n");
   REQUIRE(members.run_until([&] { return is_node_ready(members, 2); }));
   CHECK(intact_replicas(members, 2) == ThreeMembers::kPartitions);
 }

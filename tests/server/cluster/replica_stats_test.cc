@@ -74,10 +74,11 @@ TEST_CASE("REPAIR NOW with a partition: its primary compares, any other node nam
 
 TEST_CASE("INFO replication: by how much other copies lag", "[server]") {
   ThreeMembers members;
-  const std::string name = fmt::format("copies_at{}", members.number_of(2));
+  const std::string name = fmt::format("replicas_at{}", members.number_of(2));
   const auto at_third = [&] { return line_of(members.ask(0, {"INFO", "replication"}), name); };
   CHECK(has(at_third(), "lag=0,lag_bytes=0,lag_ms=0"));
-  CHECK(line_of(members.ask(0, {"INFO", "replication"}), "copies_here") == "copies=8,in_line=8");
+  CHECK(line_of(members.ask(0, {"INFO", "replication"}), "replicas_here") ==
+        "replicas=8,in_sync=8");
   // It is silent, and nobody knows that yet.
   members.world.node(2).pause();
   const SharedData& shared = *members.machine(0).node().shared_data();
@@ -98,7 +99,7 @@ TEST_CASE("INFO replication: by how much other copies lag", "[server]") {
 
 TEST_CASE("INFO replication: a node that is gone lags more and more", "[server]") {
   ThreeMembers members;
-  const std::string name = fmt::format("copies_at{}", members.number_of(2));
+  const std::string name = fmt::format("replicas_at{}", members.number_of(2));
   const auto at_third = [&] { return line_of(members.ask(0, {"INFO", "replication"}), name); };
   const auto lag = [&] {
     const std::string line = at_third();

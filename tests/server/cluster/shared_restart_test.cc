@@ -315,9 +315,9 @@ TEST_CASE("shared data: figures are of all partitions", "[server]") {
   };
   CHECK(says({"INFO", "keyspace"}, "\ndb0:keys=200,expires=0,avg_ttl=0\r\n"));
   CHECK_FALSE(says({"INFO", "keyspace"}, "\ndb1:"));
-  CHECK(says({"INFO", "replication"}, "\ncopies_led:"));
-  CHECK_FALSE(says({"INFO", "replication"}, "\ncopies_led:0\r"));
-  CHECK(says({"INFO", "replication"}, "\ncopies_walks_given:0\r\n"));
+  CHECK(says({"INFO", "replication"}, "\npartitions_led:"));
+  CHECK_FALSE(says({"INFO", "replication"}, "\npartitions_led:0\r"));
+  CHECK(says({"INFO", "replication"}, "\nresyncs_sending:0\r\n"));
   const std::string slot = fmt::format("{}", raw(key_slot::slot_of("key:7")));
   CHECK(cluster.machine.ask({"CLUSTER", "COUNTKEYSINSLOT", slot}) == ":1\r\n");
   CHECK(says({"CLUSTER", "GETKEYSINSLOT", slot, "5"}, "key:7"));

@@ -22,7 +22,7 @@ class ThreeMembers : public Members {
   [[nodiscard]] bool is_settled(std::string_view copies = "3") {
     const std::string plan = ask(0, {"CLUSTER", "PLAN"});
     return plan.find("\r\nsettled\r\n") != std::string::npos &&
-           plan.find("copies-of-each\r\n:" + std::string(copies) + "\r\n") != std::string::npos;
+           plan.find("replication-factor\r\n:" + std::string(copies) + "\r\n") != std::string::npos;
   }
 
   // Sets the replication factor, and waits until it is in force.

@@ -176,7 +176,7 @@ TEST_CASE("verdict: a node without a majority names quoris recover", "[server]")
 TEST_CASE("verdict: a node with a failing disk doesn't blame the network", "[server]") {
   JudgedMembers members;
   members.world.node(2).disk().fail(sim::SimDisk::Operation::write, {.count = UINT64_MAX});
-  REQUIRE(members.ask(0, {"CONFIG", "SET", "moves-per-second", "2"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "rebalance-rate", "2"}) == "+OK\r\n");
   REQUIRE(members.run_until([&] { return !why_not_ready(members.modules(2)).empty(); }));
   CHECK_THAT(why_not_ready(members.modules(2)), Catch::Contains("disk"));
   CHECK(members.shows(Condition::disk_failing));

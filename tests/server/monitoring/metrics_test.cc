@@ -61,7 +61,6 @@ TEST_CASE("metrics: rows of the table", "[metrics]") {
     for (const Metric& metric : metrics) {
       INFO(metric.name);
       CHECK(names.insert(metric.name).second);
-      CHECK((metric.alias.empty() || names.insert(metric.alias).second));
       CHECK(is_prefixed(metric.name));
       CHECK(metric.name.ends_with("_total") == (metric.kind == MetricKind::counter));
       CHECK(metric.help.ends_with('.'));
@@ -90,7 +89,7 @@ TEST_CASE("METRICS: what a node that runs alone tells", "[metrics]") {
   CHECK(has_line("redis_cluster_enabled 0"));
   CHECK(has_line("redis_errors_total{err=\"MY\\\"ERR\\\\\"} 1"));
   CHECK_FALSE(has(text, "secret"));
-  CHECK_FALSE(has(text, "quoris_copies"));
+  CHECK_FALSE(has(text, "quoris_replicas"));
   CHECK(client.ask({"METRICS", "more"}).starts_with("-ERR wrong number of arguments"));
 }
 
@@ -126,7 +125,7 @@ TEST_CASE("METRICS: what a member of a cluster tells", "[metrics]") {
   CHECK(has_line("quoris_cluster_nodes{state=\"alive\"} 3"));
   CHECK(has_line("quoris_cluster_failures_tolerated 1"));
   CHECK(has_line("quoris_cluster_settled 1"));
-  CHECK(has_line("quoris_copies 8"));
+  CHECK(has_line("quoris_replicas 8"));
   const std::string other(members.world.node(1).member().name());
   CHECK(has_line("quoris_replica_lag_changes{node=\"" + other + "\"} 0"));
   CHECK(has_line("quoris_link_up{node=\"" + other + "\",link=\"control\"} 1"));

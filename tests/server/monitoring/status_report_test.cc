@@ -49,7 +49,8 @@ TEST_CASE("STATUS: all members with their figures", "[status]") {
   const std::string text = members.ask(0, {"STATUS"});
   CHECK(has(text, "\"in_touch\":true,"));
   CHECK(has(text, "\"failures_tolerated\":1,\"settled\":true,"));
-  CHECK(has(text, "\"moves\":{\"under_way\":0,\"waiting\":0,\"paused\":false,\"seconds_left\":0}"));
+  CHECK(has(text,
+            "\"rebalancing\":{\"under_way\":0,\"waiting\":0,\"paused\":false,\"seconds_left\":0}"));
   CHECK(has(text, "\"quorum\":{\"reads\":0,\"writes\":20}"));
   CHECK_FALSE(has(text, "\"p50\":null"));
   CHECK(has(text, "\"if_it_fails\":null}"));

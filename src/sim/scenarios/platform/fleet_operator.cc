@@ -11,7 +11,7 @@
 namespace quoris::sim {
 
 void FleetOperator::interfere(const Machine& member) {
-  if (rng_.chance(400)) return send(member, {"CLUSTER", "MOVES", "PAUSE"});
+  if (rng_.chance(400)) return send(member, {"CLUSTER", "REBALANCE", "PAUSE"});
   send(member, {"CONFIG", "SET", "weight", std::to_string(rng_.between(2, 4))});
 }
 
@@ -37,7 +37,8 @@ void FleetOperator::resume() {
   site_.queue().schedule(kUsPerSecond, [this] { resume(); });
   const topology::ClusterMap* const map = newest_map(site_);
   if (map == nullptr || site_.now_us() < resume_us_ || !topology::are_moves_paused(*map)) return;
-  for (const Machine* machine : fleet_.running()) send(*machine, {"CLUSTER", "MOVES", "RESUME"});
+  for (const Machine* machine : fleet_.running())
+    send(*machine, {"CLUSTER", "REBALANCE", "RESUME"});
 }
 
 void FleetOperator::send(const Machine& to, const std::vector<std::string>& command) {
