@@ -95,7 +95,7 @@ void Replicator::report_tables(TableSizes& tables) const {
   tables.add("unanswered_bytes", *context_.unanswered_bytes());
   // Nodes read a journal even without clients, so their last replies are always kept.
   constexpr size_t kJournalResultBytes = 8'192;
-  const bool has_journal = context_.map().find_setting(topology::kJournalSetting) != nullptr;
+  const bool has_journal = context_.map().has(topology::kJournalSetting);
   tables.add("result_bytes", *context_.result_bytes(),
              has_journal ? kJournalResultBytes * context_.map().members.size() : 0);
   // The journal's reads, its status requests and the merge of the spools each use one.

@@ -1,9 +1,7 @@
 #include "cluster/topology/closed_members.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
-#include <string>
 
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
@@ -11,39 +9,14 @@
 
 namespace quoris::topology {
 
-namespace {
-
-// Not among kMemberSettingPrefixes, because a stored Raft log must replay to the same map.
-constexpr std::string_view kClosedPrefix = "closed-node-";
-constexpr std::string_view kUnfitPrefix = "unfit-node-";
-constexpr std::string_view kDeferralName = "balancing-deferred";
-
-std::string placement_mark_name(std::string_view prefix, NodeNumber node) {
-  return std::string(prefix) + std::to_string(raw(node));
-}
-
-std::string_view placement_mark(const ClusterMap& map, std::string_view prefix, NodeNumber node) {
-  const std::string* const value = map.find_setting(placement_mark_name(prefix, node));
-  if (value == nullptr) return {};
-  return *value;
-}
-
-SetSetting set_placement_mark(std::string_view prefix, NodeNumber node, std::string_view value) {
-  SetSetting change{.name = placement_mark_name(prefix, node), .value = std::nullopt};
-  if (!value.empty()) change.value = std::string(value);
-  return change;
-}
-
-}  // namespace
-
 std::string_view closed_for(const ClusterMap& map, NodeNumber node) {
-  return placement_mark(map, kClosedPrefix, node);
+  return map.get(kClosedNode.of(node)).value_or("");
 }
 
 bool is_closed(const ClusterMap& map, NodeNumber node) { return !closed_for(map, node).empty(); }
 
 SetSetting mark_closed(NodeNumber node, std::string_view resource) {
-  return set_placement_mark(kClosedPrefix, node, resource);
+  return set_key(kClosedNode.of(node), resource.empty() ? std::nullopt : std::optional(resource));
 }
 
 bool must_move(const ClusterMap& map, const Partition& partition) {
@@ -54,11 +27,11 @@ bool must_move(const ClusterMap& map, const Partition& partition) {
 }
 
 bool is_marked_unfit(const ClusterMap& map, NodeNumber node) {
-  return !placement_mark(map, kUnfitPrefix, node).empty();
+  return map.has(kUnfitNode.of(node)) && supports(map, Feature::safe_healing);
 }
 
 SetSetting mark_unfit(NodeNumber node, bool is_unfit) {
-  return set_placement_mark(kUnfitPrefix, node, is_unfit ? "yes" : "");
+  return set_flag(kUnfitNode.of(node), is_unfit);
 }
 
 bool is_excluded(const ClusterMap& map, NodeNumber node) {
@@ -75,18 +48,8 @@ bool is_balancing_deferred(const ClusterMap& map) {
   return has_deferral_mark(map) && has_displaced_replicas(map);
 }
 
-bool has_deferral_mark(const ClusterMap& map) { return map.find_setting(kDeferralName) != nullptr; }
+bool has_deferral_mark(const ClusterMap& map) { return map.has(kDeferralSetting); }
 
-SetSetting mark_deferral(bool defers) {
-  SetSetting change{.name = std::string(kDeferralName), .value = std::nullopt};
-  if (defers) change.value = "yes";
-  return change;
-}
-
-std::vector<MapChange> forget_closed_members(const ClusterMap& map) {
-  std::vector<MapChange> changes = forget_member_settings(map, kClosedPrefix);
-  std::ranges::move(forget_member_settings(map, kUnfitPrefix), std::back_inserter(changes));
-  return changes;
-}
+SetSetting mark_deferral(bool defers) { return set_flag(kDeferralSetting, defers); }
 
 }  // namespace quoris::topology

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <string_view>
-#include <vector>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -39,8 +38,5 @@ inline constexpr std::string_view kLacksDisk = "disk space";
 [[nodiscard]] bool is_balancing_deferred(const ClusterMap& map);
 [[nodiscard]] bool has_deferral_mark(const ClusterMap& map);
 [[nodiscard]] SetSetting mark_deferral(bool defers);
-
-// Removes the marks of former members.
-[[nodiscard]] std::vector<MapChange> forget_closed_members(const ClusterMap& map);
 
 }  // namespace quoris::topology

@@ -43,6 +43,11 @@ const std::string* ClusterMap::find_setting(std::string_view setting) const {
   return at != settings.end() && at->name == setting ? &at->value : nullptr;
 }
 
+std::optional<std::string> ClusterMap::copy_setting(std::string_view setting) const {
+  const std::string* const value = find_setting(setting);
+  return value == nullptr ? std::nullopt : std::optional(*value);
+}
+
 void ClusterMap::put_setting(std::string_view setting, std::string value) {
   auto at = std::ranges::lower_bound(settings, setting, {}, &Setting::name);
   if (at == settings.end() || at->name != setting) {

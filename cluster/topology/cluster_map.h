@@ -10,12 +10,15 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "cluster/topology/map_keys.h"
 #include "cluster/topology/slot.h"
 
 namespace quoris::topology {
@@ -130,16 +133,18 @@ struct Setting {
   static constexpr FieldList<&Setting::name, &Setting::value> kFields{};
 };
 
-// A cluster whose map has this setting keeps its data together; in one without it each member has
-// what was written to it.
-inline constexpr std::string_view kDataSetting = "data";
+// Returns an entry for the settings with which a cluster is created.
+template <class Value>
+[[nodiscard]] Setting first_setting(const MapKey<Value>& key,
+                                    const std::type_identity_t<Value>& value) {
+  return {.name = std::string(key.name), .value = encode_key_value(value)};
+}
+
+// The value of kDataSetting in a cluster that keeps its data together.
 inline constexpr std::string_view kSharedData = "shared";
 // Value of a cluster that has begun to share data: members are handing over what each had of its
 // own (merge.h). Until that is done clients see no data.
 inline constexpr std::string_view kMergingData = "merging";
-
-// Is set, for good, after the first write outside database 0.
-inline constexpr std::string_view kDatabasesSetting = "numbered-databases";
 
 struct ClusterMap {
   LogIndex version{0};  // of the entry of Raft's log that was applied last
@@ -151,7 +156,7 @@ struct ClusterMap {
   NodeNumber next_number{1};         // the lowest that was never used; see node_numbers.h
   std::vector<Member> members;       // by number
   std::vector<Partition> partitions;
-  std::vector<Setting> settings;  // by name
+  std::vector<Setting> settings;  // by name; map_keys.def lists the names
 
   [[nodiscard]] bool is_founded() const { return !id.empty(); }
 
@@ -165,8 +170,20 @@ struct ClusterMap {
 
   // Null: not set.
   [[nodiscard]] const std::string* find_setting(std::string_view name) const;
+  // The stored bytes, as ReplaceSetting and GuardedSetting compare them.
+  [[nodiscard]] std::optional<std::string> copy_setting(std::string_view setting) const;
   // For the code that applies changes. The caller observes the limits on settings.
   void put_setting(std::string_view setting, std::string value);
+
+  [[nodiscard]] bool has(std::string_view key) const { return find_setting(key) != nullptr; }
+
+  // Returns nothing if the key is not set, or if its value doesn't decode.
+  template <class Value, class Name>
+  [[nodiscard]] std::optional<Value> get(const MapKey<Value, Name>& key) const {
+    const std::string* const bytes = find_setting(key);
+    if (bytes == nullptr) return std::nullopt;
+    return decode_key_value<Value>(*bytes);
+  }
 
   // The partitions' data is replicated.
   [[nodiscard]] bool shares_data() const {
@@ -175,7 +192,7 @@ struct ClusterMap {
   }
 
   // A database other than 0 has been written to.
-  [[nodiscard]] bool uses_databases() const { return find_setting(kDatabasesSetting) != nullptr; }
+  [[nodiscard]] bool uses_databases() const { return has(kDatabasesSetting); }
 
   // The same, and members still hand over what they had of their own.
   [[nodiscard]] bool is_merging() const {

@@ -3,10 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
-#include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/key_groups.h"
@@ -17,34 +15,17 @@ namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kDeclaredBy = "declared-by-";
-constexpr std::string_view kAdoptedFor = "adopted-for-";
+using OwnedKeys = MapKeyFamily<OwnedDeclaration>;
 
-// These settings name their owner, because the next holder of a node number may find them: the list
-// in member_settings.h is fixed by stored Raft logs.
-struct OwnedDeclaration {
-  std::string identity{};
-  Declaration values{};
-
-  static constexpr FieldList<&OwnedDeclaration::identity, &OwnedDeclaration::values> kFields{};
-};
-
-std::string owned_setting(std::string_view prefix, const Member& member) {
-  return fmt::format("{}{}", prefix, raw(member.number));
-}
-
-std::optional<Declaration> read_owned(const ClusterMap& map, std::string_view prefix,
-                                      const Member& member) {
-  const std::string* const encoded = map.find_setting(owned_setting(prefix, member));
-  if (encoded == nullptr) return std::nullopt;
-  std::optional<OwnedDeclaration> owned = decode_fields<OwnedDeclaration>(*encoded);
+std::optional<Declaration> read_owned(const ClusterMap& map, OwnedKeys keys, const Member& member) {
+  std::optional<OwnedDeclaration> owned = map.get(keys.of(member.number));
   if (!owned || owned->identity != member.identity) return std::nullopt;
   return std::move(owned->values);
 }
 
-SetSetting write_owned(std::string_view prefix, const Member& member, const Declaration& values) {
-  return {.name = owned_setting(prefix, member),
-          .value = encode_fields(OwnedDeclaration{.identity = member.identity, .values = values})};
+SetSetting write_owned(OwnedKeys keys, const Member& member, const Declaration& values) {
+  return set_key(keys.of(member.number),
+                 OwnedDeclaration{.identity = member.identity, .values = values});
 }
 
 bool would_prevent_split(const ClusterMap& map, const Setting& declared) {
@@ -93,7 +74,7 @@ std::optional<SetSetting> announce_declaration(const ClusterMap& map, const Memb
 }
 
 bool awaits_declaration(const ClusterMap& map, const Member& member) {
-  return map.find_setting(kAdoptedSetting) != nullptr && !declaration_of(map, member) &&
+  return map.has(kAdoptedSetting) && !declaration_of(map, member) &&
          map.settings.size() < kSettingsMax;
 }
 
@@ -101,19 +82,12 @@ bool Adopted::has(const Setting& declared) const {
   return std::ranges::find(values, declared) != values.end();
 }
 
-std::optional<Adopted> adopted_in(const ClusterMap& map) {
-  const std::string* const encoded = map.find_setting(kAdoptedSetting);
-  if (encoded == nullptr) return std::nullopt;
-  return decode_fields<Adopted>(*encoded);
-}
+std::optional<Adopted> adopted_in(const ClusterMap& map) { return map.get(kAdoptedSetting); }
 
 std::optional<MapChange> record_adopted(const ClusterMap& map, const Adopted& next) {
-  std::string encoded = encode_fields(next);
-  if (encoded.size() > kSettingValueMax) return std::nullopt;
-  const std::string* const present = map.find_setting(kAdoptedSetting);
-  return ReplaceSetting{.name = std::string(kAdoptedSetting),
-                        .seen = present != nullptr ? std::optional(*present) : std::nullopt,
-                        .value = std::move(encoded)};
+  ReplaceSetting change = replace_key(map, kAdoptedSetting, next);
+  if (change.value->size() > kSettingValueMax) return std::nullopt;
+  return change;
 }
 
 Declaration adopted_placement(const ClusterMap& map, const Member& member) {
@@ -165,12 +139,6 @@ std::string declaration_against_split(const ClusterMap& map, bool is_automatic) 
     }
   }
   return {};
-}
-
-std::vector<MapChange> forget_declarations(const ClusterMap& map) {
-  std::vector<MapChange> changes = forget_member_settings(map, kDeclaredBy);
-  std::ranges::move(forget_member_settings(map, kAdoptedFor), std::back_inserter(changes));
-  return changes;
 }
 
 }  // namespace quoris::topology

@@ -17,6 +17,14 @@ namespace quoris::topology {
 // Values are in the form of CONFIG GET, except that secrets are hashed.
 using Declaration = std::vector<Setting>;
 
+// A stored declaration names its owner, because the next holder of a node number may find it.
+struct OwnedDeclaration {
+  std::string identity{};
+  Declaration values{};
+
+  static constexpr FieldList<&OwnedDeclaration::identity, &OwnedDeclaration::values> kFields{};
+};
+
 // Returns null if the setting is omitted.
 [[nodiscard]] const std::string* declared_value(const Declaration& declaration,
                                                 std::string_view name);
@@ -32,8 +40,6 @@ using Declaration = std::vector<Setting>;
 
 // True if this member is about to announce its first declaration, which may forbid a split.
 [[nodiscard]] bool awaits_declaration(const ClusterMap& map, const Member& member);
-
-inline constexpr std::string_view kAdoptedSetting = "adopted-declarations";
 
 struct Adopted {
   // A name occurs more than once if the members disagreed at an upgrade or a command.
@@ -70,8 +76,5 @@ struct Adopted {
 // result.
 [[nodiscard]] std::string declaration_against_split(const ClusterMap& map,
                                                     bool is_automatic = true);
-
-// Removes the declarations of former members.
-[[nodiscard]] std::vector<MapChange> forget_declarations(const ClusterMap& map);
 
 }  // namespace quoris::topology

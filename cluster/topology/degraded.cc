@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <string>
 #include <utility>
 
-#include "base/text.h"
 #include "base/units.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/primaries.h"
 
 namespace quoris::topology {
@@ -18,10 +15,6 @@ namespace {
 constexpr auto kDegradationNames =
     std::to_array<std::string_view>({"", "slow", "unreachable", "flapping"});
 
-std::string degraded_setting(NodeNumber member) {
-  return std::string(kDegradedPrefix) + std::to_string(raw(member));
-}
-
 }  // namespace
 
 std::string_view name_of(Degradation reason) {
@@ -29,21 +22,20 @@ std::string_view name_of(Degradation reason) {
 }
 
 Degradation degradation_of(const ClusterMap& map, NodeNumber member) {
-  const std::string* const value = map.find_setting(degraded_setting(member));
-  if (value == nullptr) return Degradation::none;
+  const std::optional<std::string_view> value = map.get(kDegradedNode.of(member));
+  if (!value) return Degradation::none;
   const auto* const name = std::ranges::find(kDegradationNames, *value);
   if (name == kDegradationNames.end()) return Degradation::slow;  // a later release's reason
   return static_cast<Degradation>(name - kDegradationNames.begin());
 }
 
 SetSetting mark_degraded(NodeNumber member, Degradation reason) {
-  SetSetting change{.name = degraded_setting(member), .value = std::nullopt};
-  if (reason != Degradation::none) change.value = std::string(name_of(reason));
-  return change;
+  return set_key(kDegradedNode.of(member),
+                 reason == Degradation::none ? std::nullopt : std::optional(name_of(reason)));
 }
 
 std::vector<MapChange> forget_degraded(const ClusterMap& map) {
-  return forget_member_settings(map, kDegradedPrefix);
+  return forget_member_settings(map, kDegradedNode.prefix);
 }
 
 std::vector<PrimaryStep> fail_over_degraded(const ClusterMap& map, NodeNumber member) {
@@ -65,9 +57,8 @@ std::vector<PrimaryStep> fail_over_degraded(const ClusterMap& map, NodeNumber me
 
 uint64_t degraded_latency_us(const ClusterMap& map) {
   if (!map.shares_data()) return 0;
-  const std::string* const value = map.find_setting(kDegradedLatencySetting);
-  const std::optional<uint64_t> ms = value != nullptr ? parse_uint64(*value) : std::nullopt;
-  return std::min(ms.value_or(kDegradedLatencyDefaultMs), kDegradedLatencyMaxMs) * kUsPerMs;
+  const uint64_t ms = map.get(kDegradedLatencySetting).value_or(kDegradedLatencyDefaultMs);
+  return std::min(ms, kDegradedLatencyMaxMs) * kUsPerMs;
 }
 
 }  // namespace quoris::topology

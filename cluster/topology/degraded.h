@@ -35,7 +35,6 @@ enum class Degradation : uint8_t { none, slow, unreachable, flapping };
 // takeover would need `member`.
 [[nodiscard]] std::vector<PrimaryStep> fail_over_degraded(const ClusterMap& map, NodeNumber member);
 
-inline constexpr std::string_view kDegradedLatencySetting = "degraded-latency";
 inline constexpr uint64_t kDegradedLatencyDefaultMs = 50;
 inline constexpr uint64_t kDegradedLatencyMaxMs = 2'000;
 

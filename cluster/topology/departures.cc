@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/rejoin.h"
 
 namespace quoris::topology {
@@ -19,24 +18,18 @@ constexpr std::string_view kVacatedMark = "vacated";
 constexpr std::string_view kAbandonedMark = "abandoned";
 constexpr std::string_view kReturnedMark = "returned";
 
-std::string departure_setting(NodeNumber node) {
-  return fmt::format("{}{}", kDepartureOf, raw(node));
-}
-
 std::string given_up_mark(const Member& member) {
   return fmt::format("given-up-{}", raw(member.changed));
 }
 
 // Empty: there is none.
 std::string_view mark_of(const ClusterMap& map, NodeNumber node) {
-  const std::string* mark = map.find_setting(departure_setting(node));
-  return mark == nullptr ? std::string_view() : std::string_view(*mark);
+  return map.get(kDepartureOf.of(node)).value_or("");
 }
 
 std::optional<MapChange> set_mark(const ClusterMap& map, NodeNumber node, std::string_view mark) {
   if (mark_of(map, node) == mark) return std::nullopt;
-  return SetSetting{.name = departure_setting(node),
-                    .value = mark.empty() ? std::nullopt : std::optional(std::string(mark))};
+  return set_key(kDepartureOf.of(node), mark.empty() ? std::nullopt : std::optional(mark));
 }
 
 // A successor has taken the member's name.
@@ -53,17 +46,8 @@ bool has_lost_its_disk(const ClusterMap& map, const Member& member) {
 }
 
 bool loss_needs_consent(const ClusterMap& map) {
-  const std::string* const policy = map.find_setting(kOnDataLossSetting);
-  return policy != nullptr && *policy != kContinueOnDataLoss &&
+  return map.get(kOnDataLossSetting).value_or(kContinueOnDataLoss) != kContinueOnDataLoss &&
          !QUORIS_PLANTED("loss: an empty namesake acts as FORCE");
-}
-
-// The change is refused if another mark gets there first.
-MapChange replace_mark(const ClusterMap& map, NodeNumber node, std::string_view mark) {
-  ReplaceSetting change{
-      .name = departure_setting(node), .seen = std::nullopt, .value = std::string(mark)};
-  if (const std::string* const seen = map.find_setting(change.name)) change.seen = *seen;
-  return change;
 }
 
 }  // namespace
@@ -90,7 +74,7 @@ bool is_vacated(const ClusterMap& map, const Member& member) {
 }
 
 MapChange mark_vacated(const ClusterMap& map, NodeNumber node) {
-  return replace_mark(map, node, kVacatedMark);
+  return replace_key(map, kDepartureOf.of(node), kVacatedMark);
 }
 
 MapChange cancel_departure(const ClusterMap& map, const Member& member) {
@@ -101,9 +85,7 @@ MapChange cancel_departure(const ClusterMap& map, const Member& member) {
 
 std::optional<MapChange> unmark_vacated(const ClusterMap& map, const Member& member) {
   if (member.departs || mark_of(map, member.number) != kVacatedMark) return std::nullopt;
-  return ReplaceSetting{.name = departure_setting(member.number),
-                        .seen = std::string(kVacatedMark),
-                        .value = std::nullopt};
+  return replace_key(map, kDepartureOf.of(member.number), std::nullopt);
 }
 
 std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node) {
@@ -128,16 +110,12 @@ std::optional<MapChange> mark_given_up(const ClusterMap& map, NodeNumber node) {
 
 std::optional<MapChange> mark_abandoned(const ClusterMap& map, const Member& member) {
   if (!has_lost_its_disk(map, member) || is_given_up(map, member)) return std::nullopt;
-  return replace_mark(map, member.number, kAbandonedMark);
+  return replace_key(map, kDepartureOf.of(member.number), kAbandonedMark);
 }
 
 std::optional<MapChange> mark_returned(const ClusterMap& map, const Member& member) {
   if (!is_superseded(member)) return std::nullopt;
   return set_mark(map, member.number, kReturnedMark);
-}
-
-std::vector<MapChange> forget_departures(const ClusterMap& map) {
-  return forget_member_settings(map, kDepartureOf);
 }
 
 }  // namespace quoris::topology

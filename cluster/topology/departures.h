@@ -17,15 +17,14 @@
 
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kOnDataLossSetting = "on-data-loss";
-// The value with which a successor gives its predecessor up, as in a map without the setting.
+// The value of `on-data-loss` with which a successor gives its predecessor up. A map without the
+// setting means the same.
 inline constexpr std::string_view kContinueOnDataLoss = "continue";
 
 // The member is down, and the cluster goes on without it. This includes vacated members.
@@ -66,8 +65,5 @@ inline constexpr std::string_view kContinueOnDataLoss = "continue";
 // Must be applied before a member that has a successor is declared up again: the successor does not
 // give it up a second time.
 [[nodiscard]] std::optional<MapChange> mark_returned(const ClusterMap& map, const Member& member);
-
-// Removes the settings of nodes that are no longer members.
-[[nodiscard]] std::vector<MapChange> forget_departures(const ClusterMap& map);
 
 }  // namespace quoris::topology

@@ -8,9 +8,6 @@ namespace quoris::topology {
 
 namespace {
 
-// The value is "<node> <boot> <map version>".
-constexpr std::string_view kDrillSetting = "failover-drill";
-
 std::string drill_prefix(NodeNumber node, BootNumber boot) {
   return fmt::format("{} {} ", raw(node), raw(boot));
 }
@@ -18,15 +15,13 @@ std::string drill_prefix(NodeNumber node, BootNumber boot) {
 }  // namespace
 
 SetSetting record_drill(const ClusterMap& map, const Member& former_master) {
-  return {.name = std::string(kDrillSetting),
-          .value = drill_prefix(former_master.number, former_master.boot) +
-                   std::to_string(raw(map.version))};
+  return set_key(kDrillSetting, drill_prefix(former_master.number, former_master.boot) +
+                                    std::to_string(raw(map.version)));
 }
 
 std::string_view drill_for(const ClusterMap& map, NodeNumber node, BootNumber boot) {
-  const std::string* const value = map.find_setting(kDrillSetting);
-  if (value == nullptr || !value->starts_with(drill_prefix(node, boot))) return {};
-  return *value;
+  const std::string_view value = map.get(kDrillSetting).value_or("");
+  return value.starts_with(drill_prefix(node, boot)) ? value : std::string_view();
 }
 
 }  // namespace quoris::topology

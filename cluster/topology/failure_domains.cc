@@ -102,9 +102,6 @@ std::vector<Location> member_locations(const ClusterMap& map) {
   return locations;
 }
 
-bool spreads_replicas(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kSpreadReplicasSetting);
-  return value != nullptr && *value == "yes";
-}
+bool spreads_replicas(const ClusterMap& map) { return map.get(kSpreadReplicasSetting) == "yes"; }
 
 }  // namespace quoris::topology

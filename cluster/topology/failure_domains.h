@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
@@ -45,9 +44,6 @@ struct Location {
   constexpr int kSameRack = 2 * kReplicationFactorMax;  // outweighs any number of shared hosts
   return (a.rack == b.rack ? kSameRack : 0) + (a.host == b.host ? 1 : 0);
 }
-
-// A stored map may lack this setting, so an upgrade moves no data.
-inline constexpr std::string_view kSpreadReplicasSetting = "spread-replicas";
 
 // True if placement minimizes colocation_cost(). Otherwise it only counts a partition's racks.
 [[nodiscard]] bool spreads_replicas(const ClusterMap& map);

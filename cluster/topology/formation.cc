@@ -1,12 +1,9 @@
 #include "cluster/topology/formation.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
-#include <string>
 
 #include "base/planted.h"
-#include "base/text.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
@@ -17,8 +14,6 @@ namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kFormingSetting = "forming";
-
 bool lacks_redundancy(const ClusterMap& map, const Partition& partition) {
   const auto is_alive = [&map](NodeNumber node) {
     return map.find(node)->state != MemberState::down;
@@ -28,16 +23,14 @@ bool lacks_redundancy(const ClusterMap& map, const Partition& partition) {
 
 }  // namespace
 
-Setting forming_marker() { return {.name = std::string(kFormingSetting), .value = "yes"}; }
+Setting forming_marker() { return first_setting(kFormingSetting, {}); }
 
-SetSetting end_forming() { return {.name = std::string(kFormingSetting), .value = std::nullopt}; }
+SetSetting end_forming() { return set_flag(kFormingSetting, false); }
 
-bool is_forming(const ClusterMap& map) { return map.find_setting(kFormingSetting) != nullptr; }
+bool is_forming(const ClusterMap& map) { return map.has(kFormingSetting); }
 
 size_t expected_members(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kBootstrapExpectSetting);
-  const int64_t expected = value == nullptr ? 0 : parse_int64(*value).value_or(0);
-  return static_cast<size_t>(std::max<int64_t>(expected, 1));
+  return std::max<size_t>(map.get(kBootstrapExpectSetting).value_or(0), 1);
 }
 
 std::vector<NodeNumber> members_awaiting_replicas(const ClusterMap& map) {

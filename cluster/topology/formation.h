@@ -6,15 +6,12 @@
 #pragma once
 
 #include <cstddef>
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
 
 namespace quoris::topology {
-
-inline constexpr std::string_view kBootstrapExpectSetting = "bootstrap-expect";
 
 // The marker, for the settings of a new cluster.
 [[nodiscard]] Setting forming_marker();

@@ -18,7 +18,7 @@ std::string mark_of(std::string_view bytes) {
 }
 
 std::string piece_name(std::string_view text_mark, size_t index) {
-  return fmt::format("{}{}-{:03}", kFunctionPiece, text_mark, index);
+  return kFunctionPiece.of(fmt::format("{}-{:03}", text_mark, index)).name;
 }
 
 size_t pieces_of(std::string_view code) {
@@ -47,7 +47,7 @@ std::optional<std::string> text_in(const ClusterMap& map, std::string_view head)
 }  // namespace
 
 std::string function_head_name(std::string_view library) {
-  return std::string(kFunctionHead) + mark_of(library);
+  return kFunctionHead.of(mark_of(library)).name;
 }
 
 std::vector<std::string> function_piece_names(std::string_view code) {
@@ -72,7 +72,7 @@ std::vector<Setting> function_settings(std::string_view library, std::string_vie
 std::vector<std::string> function_texts(const ClusterMap& map) {
   std::vector<std::string> texts;
   for (const Setting& setting : map.settings) {
-    if (!setting.name.starts_with(kFunctionHead)) continue;
+    if (!kFunctionHead.includes(setting.name)) continue;
     if (auto text = text_in(map, setting.value)) texts.push_back(std::move(*text));
   }
   return texts;

@@ -15,10 +15,6 @@
 
 namespace quoris::topology {
 
-// How the names of heads and of pieces begin.
-inline constexpr std::string_view kFunctionHead = "function-library-";
-inline constexpr std::string_view kFunctionPiece = "function-text-";
-
 // Settings of all libraries together: as many as all others leave room for.
 inline constexpr size_t kFunctionSettingsMax = 200;
 

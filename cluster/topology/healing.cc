@@ -1,20 +1,13 @@
 #include "cluster/topology/healing.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <iterator>
 #include <optional>
-#include <string>
 
-#include "base/field_codec.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "base/units.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/rejoin.h"
 #include "cluster/topology/ring.h"
@@ -24,24 +17,8 @@ namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kForgottenSetting = "forgotten-members";
-
-struct ForgottenMember {
-  NodeNumber number{0};
-  BootNumber boot{0};
-  std::string name;
-
-  static constexpr FieldList<&ForgottenMember::number, &ForgottenMember::boot,
-                             &ForgottenMember::name>
-      kFields{};
-};
-
-// The oldest comes first.
 std::vector<ForgottenMember> forgotten_members(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kForgottenSetting);
-  if (value == nullptr) return {};
-  return decode_fields<std::vector<ForgottenMember>>(*value).value_or(
-      std::vector<ForgottenMember>());
+  return map.get(kForgottenSetting).value_or(ForgottenMembers());
 }
 
 void add_forgotten(std::vector<ForgottenMember>& forgotten, const Member& member) {
@@ -50,21 +27,10 @@ void add_forgotten(std::vector<ForgottenMember>& forgotten, const Member& member
 }
 
 SetSetting store_forgotten(const std::vector<ForgottenMember>& members) {
-  SetSetting change{.name = std::string(kForgottenSetting), .value = std::nullopt};
-  if (!members.empty()) change.value = encode_fields(members);
-  return change;
+  return set_key(kForgottenSetting, members.empty() ? std::nullopt : std::optional(members));
 }
 
-// Its value is the number of the member that the newcomer replaces, or 0.
-std::string newcomer_setting(NodeNumber node) {
-  return fmt::format("{}{}", kNewcomerPrefix, raw(node));
-}
-
-std::string surplus_setting(NodeNumber node) {
-  return fmt::format("{}{}", kSurplusPrefix, raw(node));
-}
-
-SetSetting mark_surplus(NodeNumber node) { return {.name = surplus_setting(node), .value = "yes"}; }
+SetSetting mark_surplus(NodeNumber node) { return set_flag(kSurplusNode.of(node)); }
 
 // Until then every joiner receives all partitions, and its readiness waits for those moves.
 bool has_first_members(const ClusterMap& map) {
@@ -102,9 +68,8 @@ bool has_interrupted_split(const ClusterMap& map, const Member& member) {
 
 }  // namespace
 
-uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
-  const std::string* const value = map.find_setting(setting);
-  const uint64_t seconds = value == nullptr ? 0 : parse_uint64(*value).value_or(0);
+uint64_t healing_delay_us(const ClusterMap& map, MapKey<NumberValue> setting) {
+  const uint64_t seconds = map.get(setting).value_or(0);
   return std::min(seconds, uint64_t{kHealingDelayMaxSeconds}) * kUsPerSecond;
 }
 
@@ -143,26 +108,26 @@ std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) 
 }
 
 bool is_waiting_newcomer(const ClusterMap& map, NodeNumber node) {
-  return map.find_setting(newcomer_setting(node)) != nullptr;
+  return map.has(kNewcomerNode.of(node));
 }
 
 bool may_replace_member(const ClusterMap& map, NodeNumber newcomer) {
   if (!is_waiting_newcomer(map, newcomer)) return false;
-  const uint64_t number = parse_uint64(*map.find_setting(newcomer_setting(newcomer))).value_or(0);
+  const uint64_t number = map.get(kNewcomerNode.of(newcomer)).value_or(0);
   const Member* const replaced = map.find(static_cast<NodeNumber>(number));
   return number == 0 || (replaced != nullptr && !replaced->departs);
 }
 
 MapChange mark_replacing(NodeNumber newcomer, NodeNumber replaced) {
-  return SetSetting{.name = newcomer_setting(newcomer), .value = fmt::to_string(raw(replaced))};
+  return set_key(kNewcomerNode.of(newcomer), raw(replaced));
 }
 
 MapChange end_waiting(NodeNumber newcomer) {
-  return SetSetting{.name = newcomer_setting(newcomer), .value = std::nullopt};
+  return set_key(kNewcomerNode.of(newcomer), std::nullopt);
 }
 
 bool is_surplus(const ClusterMap& map, NodeNumber node) {
-  return map.find_setting(surplus_setting(node)) != nullptr &&
+  return map.has(kSurplusNode.of(node)) &&
          !QUORIS_PLANTED("healing: a returned member counts as growth");
 }
 
@@ -208,14 +173,10 @@ bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
   });
 }
 
-bool has_forgotten_members(const ClusterMap& map) {
-  return map.find_setting(kForgottenSetting) != nullptr;
-}
+bool has_forgotten_members(const ClusterMap& map) { return map.has(kForgottenSetting); }
 
 std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
-  std::vector<MapChange> changes = forget_member_settings(map, kNewcomerPrefix);
-  std::ranges::move(forget_member_settings(map, kSurplusPrefix), std::back_inserter(changes));
-  std::ranges::move(forget_closed_members(map), std::back_inserter(changes));
+  std::vector<MapChange> changes = forget_former_members(map, KeyLifetime::healing);
   for (const Member& member : map.members) {
     if (auto change = unmark_vacated(map, member)) changes.push_back(*std::move(change));
   }
@@ -224,8 +185,7 @@ std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
     return is_surplus(map, member.number) && (!is_unsplit(map) || counts_again(map, member));
   });
   if (counted != map.members.end()) {
-    changes.emplace_back(
-        SetSetting{.name = surplus_setting(counted->number), .value = std::nullopt});
+    changes.emplace_back(set_flag(kSurplusNode.of(counted->number), false));
   }
   std::vector<ForgottenMember> forgotten = forgotten_members(map);
   const auto is_listed = [&map](const ForgottenMember& former) {

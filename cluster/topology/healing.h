@@ -6,7 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
+#include <string>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
@@ -14,16 +14,15 @@
 
 namespace quoris::topology {
 
-// Both are in seconds. A stored map may lack them, which means 0: never.
-inline constexpr std::string_view kHealAfterSetting = "heal-after";
-inline constexpr std::string_view kForgetAfterSetting = "forget-after";
+// The limit of `heal-after` and `forget-after`.
 inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 
 // How long a member must be down before a newcomer replaces it. Shorter: a restart during a join
 // copies data in vain. Longer: each step of a machine replacement takes longer.
 inline constexpr uint64_t kReplaceAfterUs = 10'000'000;
 
-[[nodiscard]] uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting);
+// Returns one of those two settings. 0 means never.
+[[nodiscard]] uint64_t healing_delay_us(const ClusterMap& map, MapKey<NumberValue> setting);
 
 // The node has a replica, or is receiving one.
 [[nodiscard]] bool holds_replicas(const ClusterMap& map, NodeNumber node);
@@ -61,6 +60,17 @@ inline constexpr uint64_t kReplaceAfterUs = 10'000'000;
 
 // Earlier ones count as removed by an operator. The records must fit into one setting.
 inline constexpr size_t kForgottenMax = 48;
+
+// kForgottenSetting lists these, the oldest first.
+struct ForgottenMember {
+  NodeNumber number{0};
+  BootNumber boot{0};
+  std::string name;
+
+  static constexpr FieldList<&ForgottenMember::number, &ForgottenMember::boot,
+                             &ForgottenMember::name>
+      kFields{};
+};
 
 // Removes a vacated member that holds nothing, and records that it may rejoin.
 [[nodiscard]] std::vector<MapChange> forget(const ClusterMap& map, const Member& member);

@@ -1,28 +1,15 @@
 #include "cluster/topology/host_identity.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-
-#include "base/field_codec.h"
-#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
-namespace {
-
-std::string host_setting(NodeNumber member) { return fmt::format("{}{}", kHostOf, raw(member)); }
-
-}  // namespace
-
 std::optional<HostIdentity> host_identity_of(const ClusterMap& map, const Member& member) {
-  const std::string* const value = map.find_setting(host_setting(member.number));
-  if (value == nullptr) return std::nullopt;
-  return decode_fields<HostIdentity>(*value);
+  return map.get(kHostOf.of(member.number));
 }
 
 SetSetting announce_host_identity(NodeNumber member, const HostIdentity& host) {
-  return {.name = host_setting(member), .value = encode_fields(host)};
+  return set_key(kHostOf.of(member), host);
 }
 
 bool awaits_host_name(const ClusterMap& map, const Member& member) {

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <string_view>
 
 #include "base/ids.h"
 
@@ -32,8 +31,5 @@ using IndexStates = std::function<IndexState(NodeNumber)>;
   if (giver == IndexState::starting) return receiver < giver;
   return giver == IndexState::failed && receiver == IndexState::current;
 }
-
-// The setting in which a sharded cluster mirrors the version of its index definitions.
-inline constexpr std::string_view kCatalogVersionSetting = "search-catalog";
 
 }  // namespace quoris::topology

@@ -8,8 +8,7 @@
 namespace quoris::topology {
 
 std::string_view key_groups_of(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kKeyGroupsSetting);
-  return value == nullptr ? std::string_view() : *value;
+  return map.get(kKeyGroupsSetting).value_or("");
 }
 
 // check() has validated the text.

@@ -12,8 +12,6 @@
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kKeyGroupsSetting = "key-groups";
-
 inline constexpr std::string_view kKeyGroupsAreFixed =
     "key groups can't change once the cluster is sharded; move the data to a standby that has the "
     "new groups";

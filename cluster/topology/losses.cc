@@ -2,40 +2,21 @@
 
 #include <algorithm>
 #include <string>
-#include <vector>
 
 #include "base/assert.h"
-#include "base/field_codec.h"
 
 namespace quoris::topology {
 
 namespace {
 
-struct LossPage {
-  int64_t first_ms = 0;
-  std::vector<PartitionLoss> partitions{};
-
-  static constexpr FieldList<&LossPage::first_ms, &LossPage::partitions> kFields{};
-};
-
-std::string loss_setting(size_t page) { return "possible-losses-" + std::to_string(page); }
+MapKey<LossPage, std::string> loss_key(size_t page) { return kLossPages.of(std::to_string(page)); }
 
 // The result has an entry for each partition. Those of a split inherit the entry of their parent.
 LossPage read_loss_page(const ClusterMap& map, size_t index) {
-  LossPage page;
-  if (const std::string* const value = map.find_setting(loss_setting(index))) {
-    page = decode_fields<LossPage>(*value).value_or(LossPage());
-  }
+  LossPage page = map.get(loss_key(index)).value_or(LossPage());
   const PartitionLoss parent = page.partitions.empty() ? PartitionLoss() : page.partitions[0];
   page.partitions.resize(std::min(map.partitions.size(), kLossesPerPage), parent);
   return page;
-}
-
-ReplaceSetting store_loss_page(const ClusterMap& map, size_t index, const LossPage& page) {
-  ReplaceSetting change{
-      .name = loss_setting(index), .seen = std::nullopt, .value = encode_fields(page)};
-  if (const std::string* const value = map.find_setting(change.name)) change.seen = *value;
-  return change;
 }
 
 bool is_unacknowledged(const PartitionLoss& loss) { return loss.kind != LossKind::acknowledged; }
@@ -46,7 +27,7 @@ bool can_record_losses(const ClusterMap& map) { return map.settings.size() < kSe
 
 Epoch last_loss_epoch(const ClusterMap& map, PartitionIndex partition) {
   const size_t index = raw(partition) / kLossesPerPage;
-  if (map.find(partition) == nullptr || map.find_setting(loss_setting(index)) == nullptr) return {};
+  if (map.find(partition) == nullptr || !map.has(loss_key(index))) return {};
   const LossPage page = read_loss_page(map, index);
   return page.partitions[raw(partition) % kLossesPerPage].epoch;
 }
@@ -54,7 +35,7 @@ Epoch last_loss_epoch(const ClusterMap& map, PartitionIndex partition) {
 UnacknowledgedLosses unacknowledged_losses(const ClusterMap& map) {
   UnacknowledgedLosses found;
   for (size_t index = 0; index < loss_pages(map); ++index) {
-    if (map.find_setting(loss_setting(index)) == nullptr) continue;
+    if (!map.has(loss_key(index))) continue;
     const LossPage page = read_loss_page(map, index);
     for (const PartitionLoss& loss : page.partitions) {
       found.epoch_sum += raw(loss.epoch);
@@ -81,7 +62,7 @@ ReplaceSetting record_losses(const ClusterMap& map, const NewLosses& losses, int
     PartitionLoss& known = page.partitions.at(raw(partition) % kLossesPerPage);
     known = {.epoch = std::max(known.epoch, loss.epoch), .kind = std::max(known.kind, loss.kind)};
   }
-  return store_loss_page(map, index, page);
+  return replace_key(map, loss_key(index), page);
 }
 
 std::optional<MapChange> acknowledge_losses(const ClusterMap& map) {
@@ -89,7 +70,7 @@ std::optional<MapChange> acknowledge_losses(const ClusterMap& map) {
     LossPage page = read_loss_page(map, index);
     if (std::ranges::none_of(page.partitions, is_unacknowledged)) continue;
     for (PartitionLoss& loss : page.partitions) loss.kind = LossKind::acknowledged;
-    return store_loss_page(map, index, page);
+    return replace_key(map, loss_key(index), page);
   }
   return std::nullopt;
 }

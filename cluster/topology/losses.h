@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "cluster/topology/map_change.h"
 
@@ -28,6 +29,13 @@ struct PartitionLoss {
   LossKind kind = LossKind::acknowledged;
 
   static constexpr FieldList<&PartitionLoss::epoch, &PartitionLoss::kind> kFields{};
+};
+
+struct LossPage {
+  int64_t first_ms = 0;
+  std::vector<PartitionLoss> partitions{};
+
+  static constexpr FieldList<&LossPage::first_ms, &LossPage::partitions> kFields{};
 };
 
 using NewLosses = std::map<PartitionIndex, PartitionLoss>;

@@ -8,7 +8,6 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_check.h"
@@ -325,9 +324,9 @@ Outcome Applier::apply(const ReplaceSetting& change) {
 }
 
 Outcome Applier::apply(const GuardedSetting& change) {
-  const std::string* const present = map_.find_setting(change.guard);
-  const bool is_as_seen = present == nullptr ? !change.seen : change.seen == *present;
-  if (!is_as_seen) return refuse(Refusal::late, "the setting has changed in the meantime");
+  if (map_.copy_setting(change.guard) != change.seen) {
+    return refuse(Refusal::late, "the setting has changed in the meantime");
+  }
   return apply(SetSetting{.name = change.name, .value = change.value});
 }
 
@@ -550,10 +549,19 @@ std::vector<MapChange> forget_member_settings(const ClusterMap& map, std::string
   std::vector<MapChange> changes;
   for (const Setting& setting : map.settings) {
     if (!setting.name.starts_with(prefix)) continue;
-    const auto number = parse_uint64(std::string_view(setting.name).substr(prefix.size()));
-    const bool is_there = number && *number <= kNodeNumberMax &&
-                          map.find(static_cast<NodeNumber>(*number)) != nullptr;
-    if (!is_there) changes.emplace_back(SetSetting{.name = setting.name, .value = std::nullopt});
+    const std::optional<NodeNumber> node = node_in_key(setting.name, prefix);
+    if (node && map.find(*node) != nullptr) continue;
+    changes.emplace_back(SetSetting{.name = setting.name, .value = std::nullopt});
+  }
+  return changes;
+}
+
+std::vector<MapChange> forget_former_members(const ClusterMap& map, KeyLifetime lifetime) {
+  QUORIS_ASSERT(lifetime == KeyLifetime::member || lifetime == KeyLifetime::healing);
+  std::vector<MapChange> changes;
+  for (const MapKeyRow& row : map_key_rows()) {
+    if (row.lifetime != lifetime) continue;
+    std::ranges::move(forget_member_settings(map, row.name), std::back_inserter(changes));
   }
   return changes;
 }

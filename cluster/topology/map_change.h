@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <variant>
 #include <vector>
 
@@ -174,6 +175,28 @@ struct GuardedSetting {
                              &GuardedSetting::seen>
       kFields{};
 };
+
+// Returns the change that stores `value` under the key, or that removes the key if there is none.
+template <class Value, class Name>
+[[nodiscard]] SetSetting set_key(const MapKey<Value, Name>& key,
+                                 const std::optional<std::type_identity_t<Value>>& value) {
+  return {.name = std::string(key.name),
+          .value = value ? std::optional(encode_key_value(*value)) : std::nullopt};
+}
+
+template <class Name>
+[[nodiscard]] SetSetting set_flag(const MapKey<FlagValue, Name>& key, bool is_set = true) {
+  return set_key(key, is_set ? std::optional(FlagValue()) : std::nullopt);
+}
+
+// Like set_key(), but the change is refused if the key has changed since `map`.
+template <class Value, class Name>
+[[nodiscard]] ReplaceSetting replace_key(const ClusterMap& map, const MapKey<Value, Name>& key,
+                                         const std::optional<std::type_identity_t<Value>>& value) {
+  return {.name = std::string(key.name),
+          .seen = map.copy_setting(key),
+          .value = set_key(key, value).value};
+}
 
 struct SetReplicationFactor {
   uint8_t wanted = 0;
@@ -342,6 +365,10 @@ struct Refused {
 // Removes the settings `<prefix><number>` whose number belongs to no member.
 [[nodiscard]] std::vector<MapChange> forget_member_settings(const ClusterMap& map,
                                                             std::string_view prefix);
+
+// Does the same for each row of map_keys.def with this lifetime, which is `member` or `healing`.
+[[nodiscard]] std::vector<MapChange> forget_former_members(const ClusterMap& map,
+                                                           KeyLifetime lifetime);
 
 // An entry of Raft's log that isn't about the map. REQUIRES: index > map.version.
 void skip(ClusterMap& map, LogIndex index);

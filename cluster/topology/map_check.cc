@@ -147,9 +147,8 @@ Status check_split(const ClusterMap& map) {
   const uint32_t capacity = partition_capacity(map);
   const bool fits = is_unsplit(map) ? capacity > 1 : capacity == map.partitions.size();
   if (!is_partition_count(capacity) || !fits) return wrong("the partition capacity");
-  const std::string* const encoded = map.find_setting(kSplitSetting);
-  if (encoded == nullptr) return ok();
-  const auto state = decode_fields<SplitState>(*encoded);
+  if (!map.has(kSplitSetting)) return ok();
+  const std::optional<SplitState> state = map.get(kSplitSetting);
   const auto is_member = [&map](NodeNumber node) { return map.find(node) != nullptr; };
   if (!state || !is_unsplit(map) || state->phase > SplitPhase::sealed ||
       state->since > map.version || !is_node_set(state->confirmed) ||

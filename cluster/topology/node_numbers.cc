@@ -1,31 +1,26 @@
 #include "cluster/topology/node_numbers.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 
 #include "base/assert.h"
-#include "base/field_codec.h"
 #include "cluster/topology/features.h"
-#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kNumberPoolSetting = "node-numbers";
-
 void store_number_pool(ClusterMap& map, const NumberPool& pool) {
-  map.put_setting(kNumberPoolSetting, encode_fields(pool));
+  map.put_setting(kNumberPoolSetting, encode_key_value(pool));
   map.next_number = kNumbersArePooled;
 }
 
 // The leader removes a former member's settings only while no partition moves.
 void erase_member_settings(ClusterMap& map, NodeNumber number) {
-  for (const std::string_view prefix : kMemberSettingPrefixes) {
-    const std::string name = fmt::format("{}{}", prefix, raw(number));
-    const std::string previous = fmt::format("{}{}", kBefore, name);
+  for (const MapKeyRow& row : map_key_rows()) {
+    if (row.suffix != KeySuffix::node_erased) continue;
+    const std::string name = std::string(row.name) + std::to_string(raw(number));
+    const std::string previous = kBefore.of(name).name;
     std::erase_if(map.settings,
                   [&](const Setting& each) { return each.name == name || each.name == previous; });
   }
@@ -35,9 +30,8 @@ void erase_member_settings(ClusterMap& map, NodeNumber number) {
 
 NumberPool number_pool(const ClusterMap& map) {
   NumberPool pool;
-  const std::string* const stored = map.find_setting(kNumberPoolSetting);
-  if (reuses_numbers(map) && stored != nullptr) {
-    return decode_fields<NumberPool>(*stored).value_or(pool);
+  if (reuses_numbers(map) && map.has(kNumberPoolSetting)) {
+    return map.get(kNumberPoolSetting).value_or(pool);
   }
   for (uint16_t i = raw(map.next_number); i <= kNodeNumberMax; ++i) {
     pool.free.push_back(NodeNumber{i});

@@ -23,8 +23,6 @@ namespace quoris::topology {
 
 // --- moves --------------------------------------------------------------------------------------
 
-inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
-
 // Partitions stay where they are, whatever the plan is.
 [[nodiscard]] bool are_moves_paused(const ClusterMap& map);
 [[nodiscard]] SetSetting pause_moves(bool is_paused);
@@ -38,23 +36,9 @@ inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
 [[nodiscard]] uint8_t weight_of(const ClusterMap& map, const Member& member);
 [[nodiscard]] std::string rack_of(const ClusterMap& map, const Member& member);
 
-// --- writes -------------------------------------------------------------------------------------
-
-inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
-
 // --- REPLICAOF ----------------------------------------------------------------------------------
 
-// server/runtime/source_setting.h has the format.
-inline constexpr std::string_view kSourceSetting = "replicaof";
-// Is set while a full sync replaces the data.
-inline constexpr std::string_view kSourceLoadingSetting = "replicaof-loading";
-
 [[nodiscard]] bool follows_source(const ClusterMap& map);
-
-// --- users --------------------------------------------------------------------------------------
-
-// It is there if the map has the cluster's users (config/map_users.h).
-inline constexpr std::string_view kUsersSetting = "acl-users";
 
 // --- settings that cause rebalancing ------------------------------------------------------------
 

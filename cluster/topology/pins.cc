@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/topology/closed_members.h"
 #include "cluster/topology/failure_domains.h"
@@ -13,13 +12,6 @@
 namespace quoris::topology {
 
 namespace {
-
-struct StoredPin {
-  PartitionIndex partition{0};
-  std::vector<NodeNumber> replicas;
-
-  static constexpr FieldList<&StoredPin::partition, &StoredPin::replicas> kFields{};
-};
 
 // Compares sets of replicas by their spread over racks and hosts.
 class SpreadOrder {
@@ -74,9 +66,7 @@ bool is_valid_pin(const ClusterMap& map, const SpreadOrder& spread, const Stored
 }  // namespace
 
 Pins valid_pins(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kPinsSetting);
-  if (value == nullptr) return {};
-  const auto stored = decode_fields<std::vector<StoredPin>>(*value);
+  const std::optional<StoredPins> stored = map.get(kPinsSetting);
   if (!stored) return {};
   const SpreadOrder spread(map);
   Pins pins;
@@ -91,14 +81,13 @@ std::optional<std::string> encode_pins(const Pins& pins) {
   std::vector<StoredPin> stored;
   stored.reserve(pins.size());
   for (const auto& [partition, replicas] : pins) stored.push_back({partition, replicas});
-  return encode_fields(stored);
+  return encode_key_value(stored);
 }
 
 ClusterMap with_pins(ClusterMap map, const Pins& pins) {
   std::erase_if(map.settings, [](const Setting& setting) { return setting.name == kPinsSetting; });
   if (std::optional<std::string> value = encode_pins(pins)) {
-    map.settings.push_back({.name = std::string(kPinsSetting), .value = *std::move(value)});
-    std::ranges::sort(map.settings, {}, &Setting::name);
+    map.put_setting(kPinsSetting, *std::move(value));
   }
   return map;
 }

@@ -9,14 +9,18 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kPinsSetting = "pinned-partitions";
+struct StoredPin {
+  PartitionIndex partition{0};
+  std::vector<NodeNumber> replicas;
+
+  static constexpr FieldList<&StoredPin::partition, &StoredPin::replicas> kFields{};
+};
 
 // The replicas that each pinned partition is to have.
 using Pins = std::map<PartitionIndex, std::vector<NodeNumber>>;

@@ -4,14 +4,11 @@
 // elsewhere. Pure.
 #pragma once
 
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::topology {
-
-inline constexpr std::string_view kPrimaryRackSetting = "primary-rack";
 
 // Returns the members of that rack in ascending order, whatever their state.
 [[nodiscard]] std::vector<NodeNumber> preferred_primaries(const ClusterMap& map);

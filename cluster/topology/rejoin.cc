@@ -7,13 +7,11 @@ namespace quoris::topology {
 namespace {
 
 bool has_rejoin_mark(const ClusterMap& map, const SetSetting& mark) {
-  const std::string* const value = map.find_setting(mark.name);
-  return value != nullptr && *value == mark.value;
+  return map.copy_setting(mark.name) == mark.value;
 }
 
 SetSetting blocked_rejoin_mark(const Member& member) {
-  return {.name = mark_rejoining(member).name,
-          .value = fmt::format("blocked-{}", raw(member.boot))};
+  return set_key(kRejoinOf.of(member.number), fmt::format("blocked-{}", raw(member.boot)));
 }
 
 }  // namespace
@@ -23,8 +21,7 @@ bool is_rejoining(const ClusterMap& map, const Member& member) {
 }
 
 SetSetting mark_rejoining(const Member& member) {
-  return {.name = fmt::format("{}{}", kRejoinOf, raw(member.number)),
-          .value = std::to_string(raw(member.boot))};
+  return set_key(kRejoinOf.of(member.number), std::to_string(raw(member.boot)));
 }
 
 bool is_rejoin_blocked(const ClusterMap& map, const Member& member) {

@@ -8,10 +8,6 @@
 
 namespace quoris::topology {
 
-// The value is the member's boot number, so the mark is void once the member runs again. Not in
-// kMemberSettingPrefixes, for the reason given in starts.h.
-inline constexpr std::string_view kRejoinOf = "rejoin-of-";
-
 [[nodiscard]] bool is_rejoining(const ClusterMap& map, const Member& member);
 [[nodiscard]] SetSetting mark_rejoining(const Member& member);
 

@@ -9,16 +9,10 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 namespace {
-
-// The value lists the fields of SlotsPorts in order: "7101 0 7201 0". Readers ignore further words.
-std::string slots_ports_setting(NodeNumber member) {
-  return fmt::format("{}{}", kSlotsPortsOf, raw(member));
-}
 
 // Removes the first word from `words`. A word that is not a port counts as 0.
 uint16_t take_port(std::string_view& words) {
@@ -31,9 +25,8 @@ uint16_t take_port(std::string_view& words) {
 }  // namespace
 
 SlotsPorts slots_ports_of(const ClusterMap& map, const Member& member) {
-  const std::string* const value = map.find_setting(slots_ports_setting(member.number));
-  if (value == nullptr) return {};
-  std::string_view words = *value;
+  std::string_view words = map.get(kSlotsPortsOf.of(member.number)).value_or("");
+  if (words.empty()) return {};
   SlotsPorts ports;
   for (uint16_t* port : {&ports.master, &ports.tls_master, &ports.replica, &ports.tls_replica}) {
     *port = take_port(words);
@@ -42,28 +35,22 @@ SlotsPorts slots_ports_of(const ClusterMap& map, const Member& member) {
 }
 
 SetSetting announce_slots_ports(NodeNumber member, const SlotsPorts& ports) {
-  SetSetting change{.name = slots_ports_setting(member), .value = std::nullopt};
-  if (ports == SlotsPorts()) return change;
-  change.value =
-      fmt::format("{} {} {} {}", ports.master, ports.tls_master, ports.replica, ports.tls_replica);
-  return change;
+  if (ports == SlotsPorts()) return set_key(kSlotsPortsOf.of(member), std::nullopt);
+  return set_key(
+      kSlotsPortsOf.of(member),
+      fmt::format("{} {} {} {}", ports.master, ports.tls_master, ports.replica, ports.tls_replica));
 }
 
 bool has_slots_mode(const ClusterMap& map, NodeNumber member) {
-  return map.find_setting(announce_slots_mode(member, false).name) != nullptr;
+  return map.has(kSlotsModeOf.of(member));
 }
 
 SetSetting announce_slots_mode(NodeNumber member, bool has_mode) {
-  return {.name = fmt::format("{}{}", kSlotsModeOf, raw(member)),
-          .value = has_mode ? std::optional<std::string>("yes") : std::nullopt};
+  return set_flag(kSlotsModeOf.of(member), has_mode);
 }
 
 bool serves_slots(const ClusterMap& map, const Member& member) {
   return has_slots_mode(map, member.number) || slots_ports_of(map, member) != SlotsPorts();
-}
-
-std::vector<MapChange> forget_slots_ports(const ClusterMap& map) {
-  return forget_member_settings(map, kSlotsPortsOf);
 }
 
 }  // namespace quoris::topology

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -34,8 +33,5 @@ struct SlotsPorts {
 
 // Returns true if the member has announced a slots port or that mode.
 [[nodiscard]] bool serves_slots(const ClusterMap& map, const Member& member);
-
-// Returns the changes that remove the ports of former members.
-[[nodiscard]] std::vector<MapChange> forget_slots_ports(const ClusterMap& map);
 
 }  // namespace quoris::topology

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/field_codec.h"
-#include "base/text.h"
 #include "base/units.h"
 
 namespace quoris::topology {
@@ -14,27 +12,23 @@ uint64_t SplitState::patience_us() const {
 
 std::vector<Setting> growable_settings(uint32_t capacity) {
   // The state exists from the start, so that the limit on settings cannot prevent the split.
-  return {{.name = std::string(kCapacitySetting), .value = std::to_string(capacity)},
-          {.name = std::string(kSplitSetting), .value = encode_fields(SplitState())}};
+  return {first_setting(kCapacitySetting, capacity), first_setting(kSplitSetting, {})};
 }
 
 uint32_t partition_capacity(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kCapacitySetting);
-  if (value == nullptr) return static_cast<uint32_t>(map.partitions.size());
-  const uint64_t capacity = parse_uint64(*value).value_or(0);
+  if (!is_growable(map)) return static_cast<uint32_t>(map.partitions.size());
+  const uint64_t capacity = map.get(kCapacitySetting).value_or(0);
   return capacity <= kSlots ? static_cast<uint32_t>(capacity) : 0;
 }
 
-bool is_growable(const ClusterMap& map) { return map.find_setting(kCapacitySetting) != nullptr; }
+bool is_growable(const ClusterMap& map) { return map.has(kCapacitySetting); }
 
 bool is_unsplit(const ClusterMap& map) { return map.partitions.size() == 1 && is_growable(map); }
 
 bool is_split(const ClusterMap& map) { return map.partitions.size() > 1 && is_growable(map); }
 
 SplitState split_state(const ClusterMap& map) {
-  const std::string* const encoded = map.find_setting(kSplitSetting);
-  if (encoded == nullptr) return {};
-  return decode_fields<SplitState>(*encoded).value_or(SplitState());
+  return map.get(kSplitSetting).value_or(SplitState());
 }
 
 bool is_splitting(const ClusterMap& map) { return split_state(map).phase != SplitPhase::none; }

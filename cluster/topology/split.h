@@ -7,19 +7,12 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/fields.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::topology {
-
-// Only a growable cluster has this setting. It never changes.
-inline constexpr std::string_view kCapacitySetting = "partition-capacity";
-
-// Holds the encoded SplitState until the cluster has split.
-inline constexpr std::string_view kSplitSetting = "split";
 
 // Ordinals are persisted: append only.
 enum class SplitPhase : uint8_t {

@@ -5,10 +5,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/topology/client_master.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 
@@ -20,7 +18,7 @@ namespace {
 constexpr size_t kReplacementsMax = 16;
 
 void store_split_state(ClusterMap& map, const SplitState& state) {
-  map.put_setting(kSplitSetting, encode_fields(state));
+  map.put_setting(kSplitSetting, encode_key_value(state));
 }
 
 Refused phase_is_over() {
@@ -148,7 +146,7 @@ void divide_partition(ClusterMap& map) {
   const Partition whole = map.partitions.front();
   map.partitions.assign(partition_capacity(map), whole);
   std::erase_if(map.settings, [](const Setting& setting) {
-    return setting.name == kSplitSetting || setting.name.starts_with(kSlotsModeOf);
+    return setting.name == kSplitSetting || kSlotsModeOf.includes(setting.name);
   });
   const std::optional<ReplaceSetting> master = record_client_master(map, whole.primary.node);
   if (master && master->value) map.put_setting(master->name, *master->value);

@@ -119,8 +119,7 @@ std::string unconfirmed_names(const ClusterMap& map) {
 }  // namespace
 
 bool splits_automatically(const ClusterMap& map) {
-  const std::string* const value = map.find_setting(kAutoSplitSetting);
-  return value == nullptr || *value != "no" || QUORIS_PLANTED("split: auto-split is ignored");
+  return map.get(kAutoSplitSetting) != "no" || QUORIS_PLANTED("split: auto-split is ignored");
 }
 
 bool is_split_due(const ClusterMap& map) {
@@ -133,7 +132,7 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (is_split(map)) return "the cluster is already split";
   if (is_automatic && !wants_split(map)) return "the split is no longer due";
   // The split would make the full sync start again.
-  if (follows_source(map) && map.find_setting(kSourceLoadingSetting) != nullptr &&
+  if (follows_source(map) && map.has(kSourceLoadingSetting) &&
       !QUORIS_PLANTED("split: it runs during a full sync")) {
     return "a full sync from the REPLICAOF source is loading";
   }
@@ -207,7 +206,7 @@ std::vector<SplitEvent> split_events(const ClusterMap& before, const ClusterMap&
                       status.detail});
   } else if (was.phase == SplitPhase::none || has_failed) {
     events.push_back({fmt::format("preparing to split the data into {} partitions ({})", capacity,
-                                  is.is_automatic ? kAutoSplitSetting : "CLUSTER SPLIT")});
+                                  is.is_automatic ? kAutoSplitSetting.name : "CLUSTER SPLIT")});
   } else if (is.holds_commands() && !was.holds_commands()) {
     events.push_back({"data commands are paused for the split"});
   }

@@ -12,8 +12,6 @@
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kAutoSplitSetting = "auto-split";
-
 [[nodiscard]] bool splits_automatically(const ClusterMap& map);
 
 // The cluster has outgrown its one partition, and auto-split is on: more members than replicas are

@@ -12,9 +12,14 @@
 
 namespace quoris::topology {
 
-// Not in kMemberSettingPrefixes, because a stored Raft log must replay to the same map.
-// The value includes the boot number, which never matches the number's next holder.
-inline constexpr std::string_view kStartOf = "start-of-";
+// The boot number never matches that of the node number's next holder.
+struct CommittedStart {
+  BootNumber boot{0};
+  uint64_t token = 0;
+
+  bool operator==(const CommittedStart&) const = default;
+  static constexpr FieldList<&CommittedStart::boot, &CommittedStart::token> kFields{};
+};
 
 // A process, and the starts of its directory.
 struct Starts {

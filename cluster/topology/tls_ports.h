@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -22,8 +21,5 @@ namespace quoris::topology {
 
 // The port that a client is told of a member: its like, if the member has one.
 [[nodiscard]] uint16_t client_port(const ClusterMap& map, const Member& member, bool speaks_tls);
-
-// Removes the ports of members that have gone.
-[[nodiscard]] std::vector<MapChange> forget_tls_ports(const ClusterMap& map);
 
 }  // namespace quoris::topology

@@ -8,7 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
@@ -88,13 +87,10 @@ ChangeStep replace_entries_step(const std::vector<std::string>& names,
       return std::ranges::find(names, entry.name) != names.end();
     });
     for (const ConfigEntry& entry : added) entries.emplace_back(entry).version = map.version;
-    std::string encoded = encode_fields(entries);
-    *is_too_large = encoded.size() > topology::kSettingValueMax;
+    topology::ReplaceSetting change = replace_key(map, kClusterConfigSetting, entries);
+    *is_too_large = change.value->size() > topology::kSettingValueMax;
     if (*is_too_large) return std::nullopt;
-    const std::string* const seen = map.find_setting(kClusterConfigSetting);
-    return topology::ReplaceSetting{.name = std::string(kClusterConfigSetting),
-                                    .seen = seen != nullptr ? std::optional(*seen) : std::nullopt,
-                                    .value = std::move(encoded)};
+    return change;
   };
 }
 

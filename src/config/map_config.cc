@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/field_codec.h"
 #include "cluster/member/member.h"
 #include "server/settings/client_port.h"
 #include "view/node_view.h"
@@ -12,9 +11,7 @@
 namespace quoris::server {
 
 std::vector<ConfigEntry> config_entries(const topology::ClusterMap& map) {
-  const std::string* const encoded = map.find_setting(kClusterConfigSetting);
-  if (encoded == nullptr) return {};
-  return decode_fields<std::vector<ConfigEntry>>(*encoded).value_or(std::vector<ConfigEntry>());
+  return map.get(kClusterConfigSetting).value_or(std::vector<ConfigEntry>());
 }
 
 Status apply_on_edge(NodeView& node, const SettingRow& row) {

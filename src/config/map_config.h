@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/fields.h"
@@ -24,8 +23,7 @@ namespace quoris::server {
 
 struct NodeView;
 
-// The map setting that holds the encoded entries.
-inline constexpr std::string_view kClusterConfigSetting = "cluster-config";
+using topology::kClusterConfigSetting;
 
 struct ConfigEntry {
   std::string name;

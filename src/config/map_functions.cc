@@ -53,7 +53,7 @@ std::vector<std::string> changed_libraries(const LibrarySet& before, const Libra
 // Adds steps that remove all library pieces, including those left by an interrupted load.
 void forget_pieces(const ClusterMap& map, std::vector<ChangeStep>& steps) {
   for (const Setting& setting : map.settings) {
-    if (setting.name.starts_with(topology::kFunctionPiece))
+    if (topology::kFunctionPiece.includes(setting.name))
       steps.push_back(set_to(setting.name, std::nullopt));
   }
 }
@@ -76,7 +76,7 @@ void MapFunctions::refresh() {
   seen_ = map.version;
   std::string heads;
   for (const Setting& setting : map.settings) {
-    if (setting.name.starts_with(topology::kFunctionHead))
+    if (topology::kFunctionHead.includes(setting.name))
       heads += setting.name + '=' + setting.value + '\n';
   }
   if (heads == heads_) return;

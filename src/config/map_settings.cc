@@ -10,15 +10,10 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
-#include "cluster/topology/healing.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
-#include "cluster/topology/primary_rack.h"
-#include "cluster/topology/split_policy.h"
 #include "config/declared/overrides.h"
 #include "config/map_users.h"
 #include "server/exec/node_context.h"
@@ -146,7 +141,7 @@ bool set_in_map(ContextOf<NodeView> context, std::span<const Settings::Change> c
     const SettingRow* row = find_setting(change.name);
     // Confirming the value that an upgrade has implied ends the notice loss-consent-off.
     const bool confirms = row != nullptr && row->name == topology::kOnDataLossSetting &&
-                          changes.size() == 1 && cluster->map().find_setting(row->name) == nullptr;
+                          changes.size() == 1 && !cluster->map().has(row->name);
     if (row != nullptr && change.value == format_setting(*row, node.runtime.values()) && !confirms)
       continue;
     ++count;

@@ -33,8 +33,7 @@ using access::User;
 using topology::ClusterMap;
 using topology::Setting;
 
-// The prefix of per-user settings. topology::kUsersSetting marks that the map holds the users.
-constexpr std::string_view kUserSetting = "acl-user-";
+using topology::kUserLines;
 
 constexpr std::string_view kUsersTakeTooMuch =
     "ERR nothing was changed: a cluster is limited to 256 KiB of ACL rules in total";
@@ -43,12 +42,10 @@ static_assert(MapUsers::kBytesMax == size_t{256} << 10);
 // Hashes the user name, because user names may contain characters that setting names may not.
 std::string setting_of_user(std::string_view user) {
   constexpr size_t kDigits = 40;
-  return std::string(kUserSetting) + access::hash_password(user).substr(0, kDigits);
+  return kUserLines.of(access::hash_password(user).substr(0, kDigits)).name;
 }
 
-bool has_users(const ClusterMap& map) {
-  return map.find_setting(topology::kUsersSetting) != nullptr;
-}
+bool has_users(const ClusterMap& map) { return map.has(topology::kUsersSetting); }
 
 const std::string* default_line(const ClusterMap& map) {
   return has_users(map) ? map.find_setting(setting_of_user(User::kDefaultName)) : nullptr;
@@ -58,7 +55,7 @@ const std::string* default_line(const ClusterMap& map) {
 size_t bytes_of_users(const ClusterMap& map) {
   size_t bytes = 0;
   for (const Setting& setting : map.settings) {
-    if (setting.name.starts_with(kUserSetting)) bytes += setting.value.size();
+    if (kUserLines.includes(setting.name)) bytes += setting.value.size();
   }
   return bytes;
 }
@@ -103,7 +100,7 @@ void MapUsers::load(const ClusterMap& map, LogIndex before) {
   if (!has_users(map)) return;
   std::string lines = "\n";
   for (const Setting& setting : map.settings) {
-    if (setting.name.starts_with(kUserSetting)) lines += setting.value + '\n';
+    if (kUserLines.includes(setting.name)) lines += setting.value + '\n';
   }
   std::vector<std::string> pending = pending_passwords(map, declared_password_);
   if (lines == lines_ && pending == pending_passwords_) return;
@@ -318,9 +315,9 @@ std::string_view name_in_user_line(std::string_view line) {
 std::vector<StoredUser> stored_users(const ClusterMap& map) {
   std::vector<StoredUser> users;
   for (const Setting& setting : map.settings) {
-    if (!setting.name.starts_with(kUserSetting) || !setting.value.starts_with("user ")) continue;
+    if (!kUserLines.includes(setting.name) || !setting.value.starts_with("user ")) continue;
     users.push_back({.name = name_in_user_line(setting.value),
-                     .name_hash = std::string_view(setting.name).substr(kUserSetting.size()),
+                     .name_hash = std::string_view(setting.name).substr(kUserLines.prefix.size()),
                      .line = setting.value});
   }
   return users;
@@ -345,7 +342,7 @@ UserComparison compare_users(const ClusterMap& map, std::span<const std::string>
 std::vector<Setting> users_to_found_with(const SettingValues& values) {
   std::vector<Setting> found;
   if (values.users.empty()) return found;
-  found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
+  found.push_back(first_setting(topology::kUsersSetting, {}));
   for (const std::string& line : values.users) {
     found.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
   }

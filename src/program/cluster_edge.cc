@@ -235,8 +235,7 @@ void ClusterEdge::leave_functions() {
   const std::vector<topology::Setting> own = own_functions();
   const topology::ClusterMap& map = member_->map();
   const auto is_there = [&map](const topology::Setting& setting) {
-    const std::string* const value = map.find_setting(setting.name);
-    return value != nullptr && *value == setting.value;
+    return map.copy_setting(setting.name) == setting.value;
   };
   if (own.empty() || !std::ranges::all_of(own, is_there)) return;
   const Status is_removed = context_.disk.remove(functions_path());

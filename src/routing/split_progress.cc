@@ -59,7 +59,7 @@ void SplitProgress::follow_map() {
   map_version_ = map.version;
   check_key_groups(map);
   // A release without key groups would split without them, so it must not open this directory.
-  if (map.find_setting(topology::kKeyGroupsSetting) != nullptr) {
+  if (map.has(topology::kKeyGroupsSetting)) {
     storage_.store().need_format(store::DataFormat::key_groups);
     storage_.durability().note_key_groups();
   }

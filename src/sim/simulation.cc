@@ -333,8 +333,7 @@ void Run::come_to_rest() {
   if (!options_.is_cluster()) return;
   // With a journal, a resync of partition 0 also installs the writes of all other partitions.
   const topology::ClusterMap* const map = newest_map(world_);
-  const bool has_journal =
-      map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
+  const bool has_journal = map != nullptr && map->has(topology::kJournalSetting);
   const uint64_t factor =
       QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, has_journal ? 5U : 2U);
   const uint64_t until_us = world_.now_us() + factor * ClusterChecker::kRestUs;

@@ -13,9 +13,8 @@ namespace quoris::server {
 namespace {
 
 std::optional<std::vector<std::string>> switchover_words(const topology::ClusterMap& map) {
-  const std::string* const value = map.find_setting(kSourceSetting);
-  if (value == nullptr || topology::follows_source(map)) return std::nullopt;
-  std::string text = *value;
+  if (!map.has(kSourceSetting) || topology::follows_source(map)) return std::nullopt;
+  std::string text(*map.get(kSourceSetting));
   std::ranges::replace(text, ':', ' ');
   return split_arguments(text);
 }

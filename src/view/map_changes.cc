@@ -106,10 +106,7 @@ ChangeStep depart(NodeNumber number, bool departs) {
 ChangeStep set_to(std::string name, std::optional<std::string> value) {
   return [change = topology::SetSetting{.name = std::move(name), .value = std::move(value)}](
              const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
-    const std::string* const present = map.find_setting(change.name);
-    const bool is_so =
-        present == nullptr ? !change.value : change.value && *present == *change.value;
-    if (is_so) return std::nullopt;
+    if (map.copy_setting(change.name) == change.value) return std::nullopt;
     return change;
   };
 }

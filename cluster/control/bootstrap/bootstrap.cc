@@ -130,7 +130,7 @@ Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig&
   if (config.shares_data) {
     const std::string_view data =
         config.has_own_data ? topology::kMergingData : topology::kSharedData;
-    settings.push_back({.name = std::string(topology::kDataSetting), .value = std::string(data)});
+    settings.push_back(first_setting(topology::kDataSetting, data));
   }
   if (is_growable) {
     std::ranges::move(topology::growable_settings(capacity), std::back_inserter(settings));

@@ -11,24 +11,21 @@ namespace quoris::control {
 
 namespace {
 
-// The value lists the ids, the newest first, each followed by a space.
-constexpr std::string_view kFormerIdsSetting = "former-cluster-ids";
 constexpr size_t kFormerIdsMax = 16;
 
 // A refused member calls again within 2 s.
 constexpr uint64_t kSecondClusterMemoryUs = 10'000'000;
 
 std::string_view former_cluster_ids(const topology::ClusterMap& map) {
-  const std::string* const ids = map.find_setting(kFormerIdsSetting);
-  return ids == nullptr ? std::string_view() : std::string_view(*ids);
+  return map.get(topology::kFormerIdsSetting).value_or("");
 }
 
 }  // namespace
 
 topology::SetSetting retire_cluster_id(const topology::ClusterMap& map) {
   const std::string ids = fmt::format("{} {}", map.id, former_cluster_ids(map));
-  return {.name = std::string(kFormerIdsSetting),
-          .value = ids.substr(0, kFormerIdsMax * (topology::kIdSize + 1))};
+  return set_key(topology::kFormerIdsSetting,
+                 ids.substr(0, kFormerIdsMax * (topology::kIdSize + 1)));
 }
 
 bool was_recovered(const topology::ClusterMap& map) { return !former_cluster_ids(map).empty(); }

@@ -15,18 +15,15 @@
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/host_identity.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/merge.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/rejoin.h"
-#include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/starts.h"
 #include "cluster/topology/stranded_moves.h"
-#include "cluster/topology/tls_ports.h"
 
 namespace quoris::control {
 
@@ -222,16 +219,6 @@ class Decider {
     if (!plan.is_settled() || plan.blocked > 0) return;
     std::ranges::move(topology::obsolete_placement_settings(map_),
                       std::back_inserter(orders_.changes));
-    std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
-    std::ranges::move(topology::forget_declarations(map_), std::back_inserter(orders_.changes));
-    std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
-    for (const std::string_view prefix :
-         {topology::kHostOf, topology::kStartOf, topology::kRejoinOf, topology::kSlotsModeOf,
-          topology::kSentinelPortOf}) {
-      std::ranges::move(topology::forget_member_settings(map_, prefix),
-                        std::back_inserter(orders_.changes));
-    }
-    std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 
   [[nodiscard]] static bool asks_for_failover(const MemberView& seen) {

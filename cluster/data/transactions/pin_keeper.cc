@@ -84,8 +84,7 @@ void PinKeeper::reset() {
 
 void PinKeeper::tick() {
   const uint64_t now_us = context_.now_us();
-  const std::string* const setting = context_.map().find_setting(topology::kPinsSetting);
-  if (setting == nullptr && requests_.empty()) return used_us_.clear();
+  if (!context_.map().has(topology::kPinsSetting) && requests_.empty()) return used_us_.clear();
   if (now_us < next_proposal_us_) return;
   std::erase_if(requests_, [now_us](const auto& one) {
     return now_us > one.second.asked_us + member::timing().pin_memory_report_us;
@@ -106,10 +105,9 @@ void PinKeeper::tick() {
     }
     asked.refusal = std::move(refusal);
   }
-  topology::ReplaceSetting change{.name = std::string(topology::kPinsSetting),
-                                  .seen = std::nullopt,
-                                  .value = topology::encode_pins(pins)};
-  if (setting != nullptr) change.seen = *setting;
+  const topology::ReplaceSetting change{.name = std::string(topology::kPinsSetting),
+                                        .seen = context_.map().copy_setting(topology::kPinsSetting),
+                                        .value = topology::encode_pins(pins)};
   if (change.value == change.seen) return;
   context_.parts().propose_setting(change);
   next_proposal_us_ = now_us + member::timing().pin_retry_us;

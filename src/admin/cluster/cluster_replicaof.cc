@@ -77,7 +77,7 @@ void await_promoted_map(Modules& node, SessionId client, uint64_t began_ns,
 
 // A forced promotion leaves the flag behind.
 std::optional<topology::MapChange> remove_obsolete_loading_flag(const topology::ClusterMap& map) {
-  if (source_in(map) || map.find_setting(kSourceLoadingSetting) == nullptr) return std::nullopt;
+  if (source_in(map) || !map.has(kSourceLoadingSetting)) return std::nullopt;
   return while_loading_unchanged(map, std::string(kSourceLoadingSetting), std::nullopt);
 }
 

@@ -7,7 +7,6 @@
 
 #include "admin/modules.h"
 #include "base/fault_point.h"
-#include "base/field_codec.h"
 #include "base/units.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/node_numbers.h"
@@ -17,8 +16,6 @@
 
 namespace quoris::server {
 namespace {
-
-constexpr std::string_view kClientPauseSetting = "client-pause";
 
 constexpr size_t kPauseOrdersMax = 1024;
 // How often an order is proposed if concurrent pauses of other nodes make it stale.
@@ -81,16 +78,12 @@ void ClusterPause::enqueue(NodeContext& context, Order order) {
 }
 
 topology::MapChange ClusterPause::change_for(const Order& order) const {
-  const std::string name(kClientPauseSetting);
-  if (order.kind == Pause::none) return topology::SetSetting{.name = name, .value = std::nullopt};
+  if (order.kind == Pause::none) return set_key(topology::kClientPauseSetting, std::nullopt);
   // As in Redis, a second pause may lengthen and widen the first, but not shorten or narrow it.
   PauseState state = current().value_or(PauseState{.id = cluster_.map().version});
   state.holds_reads = state.holds_reads || order.kind == Pause::all;
   state.until_ms = std::max(state.until_ms, order.until_ms);
-  const std::string* const seen = cluster_.map().find_setting(name);
-  return topology::ReplaceSetting{.name = name,
-                                  .seen = seen != nullptr ? std::optional(*seen) : std::nullopt,
-                                  .value = encode_fields(state)};
+  return replace_key(cluster_.map(), topology::kClientPauseSetting, state);
 }
 
 void ClusterPause::propose_next() {
@@ -140,9 +133,7 @@ void ClusterPause::reply(const Order& order, const std::string& error) {
 // --- every node ----------------------------------------------------------------------------------
 
 std::optional<PauseState> ClusterPause::current() const {
-  const std::string* const encoded = cluster_.map().find_setting(kClientPauseSetting);
-  if (encoded == nullptr) return std::nullopt;
-  const std::optional<PauseState> state = decode_fields<PauseState>(*encoded);
+  const std::optional<PauseState> state = cluster_.map().get(topology::kClientPauseSetting);
   return state && state->until_ms > node_.runtime.now_ms() ? state : std::nullopt;
 }
 

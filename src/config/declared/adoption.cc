@@ -6,7 +6,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/failure_domains.h"
@@ -36,8 +35,7 @@ using topology::Setting;
 bool may_redirect_link(const ClusterMap& map) {
   const std::optional<SourceSetting> source = source_in(map);
   return source && source->is_guarded && !source->is_stopped && !source->is_promoting &&
-         source->handover_id.empty() &&
-         map.find_setting(topology::kSourceLoadingSetting) == nullptr;
+         source->handover_id.empty() && !map.has(topology::kSourceLoadingSetting);
 }
 
 class Adopter {
@@ -209,9 +207,7 @@ class Adopter {
       return entry.name == declared.name && entry.value != declared.value;
     };
     if (std::erase_if(entries, overrides) == 0) return std::nullopt;
-    return topology::ReplaceSetting{.name = std::string(kClusterConfigSetting),
-                                    .seen = *map_.find_setting(kClusterConfigSetting),
-                                    .value = encode_fields(entries)};
+    return replace_key(map_, kClusterConfigSetting, entries);
   }
 
   [[nodiscard]] Adoption with_record(Adoption adoption, const Adopted& next) const {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "access/password.h"
 #include "base/join_strings.h"
@@ -14,9 +13,9 @@ namespace quoris::server {
 namespace {
 
 using topology::ClusterMap;
+using topology::kConfiguredUsersSetting;
 
-// The value is the concatenation of the users' tags, which are the start of their names' hashes.
-constexpr std::string_view kConfiguredUsersSetting = "configured-users";
+// A user's tag is the start of its name's hash.
 constexpr size_t kUserTagBytes = 8;
 static_assert(MapUsers::kUsersMax * kUserTagBytes <= topology::kSettingValueMax);
 
@@ -30,10 +29,9 @@ struct UserOrigin {
 std::vector<UserOrigin> origins_of_users(const ClusterMap& map,
                                          std::span<const std::string> own_users) {
   std::set<std::string_view> recorded;
-  if (const std::string* const tags = map.find_setting(kConfiguredUsersSetting)) {
-    for (size_t at = 0; at < tags->size(); at += kUserTagBytes) {
-      recorded.insert(std::string_view(*tags).substr(at, kUserTagBytes));
-    }
+  const std::string_view tags = map.get(kConfiguredUsersSetting).value_or("");
+  for (size_t at = 0; at < tags.size(); at += kUserTagBytes) {
+    recorded.insert(tags.substr(at, kUserTagBytes));
   }
   std::set<std::string_view> own;
   for (const std::string& line : own_users) own.insert(name_in_user_line(line));
@@ -48,14 +46,10 @@ std::vector<UserOrigin> origins_of_users(const ClusterMap& map,
   return origins;
 }
 
-std::optional<topology::MapChange> store_user_tags(const ClusterMap& map, std::string tags) {
-  const std::string* const present = map.find_setting(kConfiguredUsersSetting);
-  const bool is_stored = present != nullptr ? *present == tags : tags.empty();
+std::optional<topology::MapChange> store_user_tags(const ClusterMap& map, std::string_view tags) {
+  const bool is_stored = map.get(kConfiguredUsersSetting).value_or("") == tags;
   if (is_stored || tags.size() > topology::kSettingValueMax) return std::nullopt;
-  return topology::ReplaceSetting{
-      .name = std::string(kConfiguredUsersSetting),
-      .seen = present != nullptr ? std::optional(*present) : std::nullopt,
-      .value = std::move(tags)};
+  return replace_key(map, kConfiguredUsersSetting, tags);
 }
 
 }  // namespace
@@ -65,7 +59,7 @@ topology::Setting first_configured_users(std::span<const std::string> own_users)
   for (const std::string& line : own_users) {
     tags.insert(access::hash_password(name_in_user_line(line)).substr(0, kUserTagBytes));
   }
-  return {.name = std::string(kConfiguredUsersSetting), .value = join_strings(tags, "")};
+  return first_setting(kConfiguredUsersSetting, join_strings(tags, ""));
 }
 
 std::optional<topology::MapChange> record_configured_users(const ClusterMap& map,
@@ -75,7 +69,7 @@ std::optional<topology::MapChange> record_configured_users(const ClusterMap& map
   for (const UserOrigin& user : origins_of_users(map, own_users)) {
     if (user.is_recorded || user.is_own) tags += user.tag;
   }
-  return store_user_tags(map, std::move(tags));
+  return store_user_tags(map, tags);
 }
 
 std::optional<topology::MapChange> confirm_users(const ClusterMap& map,
@@ -86,7 +80,7 @@ std::optional<topology::MapChange> confirm_users(const ClusterMap& map,
     if (!user.is_recorded) continue;
     if (user.is_own || std::ranges::find(names, user.name) == names.end()) tags += user.tag;
   }
-  return store_user_tags(map, std::move(tags));
+  return store_user_tags(map, tags);
 }
 
 std::vector<std::string_view> undeclared_users(const ClusterMap& map,

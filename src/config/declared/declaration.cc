@@ -100,14 +100,13 @@ std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, b
       if (has_data && !QUORIS_PLANTED("declared: replicaof erases the first member's data")) {
         continue;
       }
-      found.push_back({.name = std::string(kSourceSetting),
-                       .value = format_source({.address = settings.values().replicaof})});
+      found.push_back(
+          first_setting(kSourceSetting, format_source({.address = settings.values().replicaof})));
     }
     adopted.values.push_back(std::move(declared));
   }
-  found.push_back(
-      {.name = std::string(topology::kAdoptedSetting), .value = encode_fields(adopted)});
-  found.push_back({.name = std::string(kOverridesRecordedSetting), .value = "yes"});
+  found.push_back(first_setting(topology::kAdoptedSetting, adopted));
+  found.push_back(first_setting(kOverridesRecordedSetting, {}));
   return found;
 }
 

@@ -5,15 +5,13 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/topology/declarations.h"
 
 namespace quoris::server {
 
-// Is missing from the map while the commands of releases before 0.6.0 are still unrecorded.
-inline constexpr std::string_view kOverridesRecordedSetting = "overrides-recorded";
+using topology::kOverridesRecordedSetting;
 
 // Returns the change, if any, that has to precede a command which sets these settings.
 [[nodiscard]] std::optional<topology::MapChange> record_override(

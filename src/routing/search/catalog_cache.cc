@@ -2,11 +2,9 @@
 
 #include <utility>
 
-#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/index_state.h"
 #include "routing/search/protocol.h"
 #include "search/schema/catalog.h"
 #include "server/runtime/runtime.h"
@@ -32,8 +30,7 @@ std::shared_ptr<const search::Catalog> catalog_in(const SearchPartAnswer& answer
 void CatalogCache::run() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   if (std::exchange(map_version_, map.version) != map.version) {
-    const std::string* const setting = map.find_setting(topology::kCatalogVersionSetting);
-    const uint64_t version = setting == nullptr ? 0 : parse_uint64(*setting).value_or(0);
+    const uint64_t version = map.get(topology::kCatalogVersionSetting).value_or(0);
     if (std::exchange(mirrored_, version) != version) refresh();
   }
   if (is_stale_) fetch();
@@ -60,10 +57,8 @@ void CatalogCache::mirror() {
   if (runtime_.partitions() == 1 || !runtime_.replication()->is_led_here(PartitionIndex{0})) return;
   const uint64_t version = raw(store::stored_catalog(storage_.store(), true).version);
   if (version == mirrored_ || !try_begin()) return;
-  runtime_.cluster()->propose(
-      topology::SetSetting{.name = std::string(topology::kCatalogVersionSetting),
-                           .value = std::to_string(version)},
-      [is_busy = is_busy_](const auto& /*result*/) { *is_busy = false; });
+  runtime_.cluster()->propose(set_key(topology::kCatalogVersionSetting, version),
+                              [is_busy = is_busy_](const auto& /*result*/) { *is_busy = false; });
 }
 
 void CatalogCache::fetch() {

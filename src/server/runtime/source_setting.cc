@@ -37,8 +37,8 @@ void read_source_state(std::string_view word, SourceSetting& source) {
 }  // namespace
 
 std::optional<SourceSetting> source_in(const topology::ClusterMap& map) {
-  const std::string* const setting = map.find_setting(kSourceSetting);
-  const auto words = setting == nullptr ? std::nullopt : split_arguments(*setting);
+  const std::optional<std::string_view> setting = map.get(kSourceSetting);
+  const auto words = setting ? split_arguments(*setting) : std::nullopt;
   std::array<uint64_t, 6> numbers{};
   if (!words || (words->size() != 3 && words->size() <= numbers.size())) return std::nullopt;
   for (size_t i = 1; i < words->size() && i <= numbers.size(); ++i) {
@@ -76,11 +76,10 @@ std::string format_source(const SourceSetting& source) {
 
 topology::GuardedSetting while_source_unchanged(const topology::ClusterMap& map, std::string name,
                                                 std::optional<std::string> value) {
-  const std::string* const present = map.find_setting(kSourceSetting);
   return {.name = std::move(name),
           .value = std::move(value),
           .guard = std::string(kSourceSetting),
-          .seen = present == nullptr ? std::nullopt : std::optional(*present)};
+          .seen = map.copy_setting(kSourceSetting)};
 }
 
 topology::GuardedSetting claim_link(const topology::ClusterMap& map, SourceSetting source,

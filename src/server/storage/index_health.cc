@@ -67,7 +67,7 @@ bool IndexHealth::can_answer(const search::Schema& schema) const {
 bool IndexHealth::expects_indexes() const {
   const member::Member* const cluster = runtime_.cluster();
   return indexing_.is_used() ||
-         (cluster != nullptr && cluster->map().find_setting(topology::kIndexesSetting) != nullptr);
+         (cluster != nullptr && cluster->map().has(topology::kIndexesSetting));
 }
 
 // A newcomer may be in sync without any replica, before it takes those of a dead member.
@@ -85,9 +85,7 @@ bool IndexHealth::is_in_sync() const {
 bool IndexHealth::awaits_catalog() {
   constexpr uint64_t kCatalogWaitNs = uint64_t{10} * kNsPerSecond;
   if (runtime_.replication() == nullptr) return false;
-  const std::string* const version =
-      runtime_.cluster()->map().find_setting(topology::kCatalogVersionSetting);
-  if (version == nullptr || *version == "0" ||
+  if (runtime_.cluster()->map().get(topology::kCatalogVersionSetting).value_or(0) == 0 ||
       indexing_.engine().catalog()->version() != store::kNoVersion) {
     return false;
   }

@@ -476,9 +476,9 @@ void LocalJournal::update_rendering() {
 void LocalJournal::read_map() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   if (std::exchange(map_version_, map.version) == map.version) return;
-  const std::string* const setting = map.find_setting(topology::kJournalSetting);
-  map_setting_ = setting == nullptr ? "" : *setting;
-  is_on_in_map_ = setting != nullptr && !setting->starts_with(kJournalOff);
+  const std::optional<std::string_view> setting = map.get(topology::kJournalSetting);
+  map_setting_ = setting.value_or("");
+  is_on_in_map_ = setting && !setting->starts_with(kJournalOff);
   map_generation_ = map_setting_.starts_with(kJournalRendering)
                         ? parse_uint64(map_setting_.substr(kJournalRendering.size())).value_or(0)
                         : 0;

@@ -48,8 +48,7 @@ uint64_t hash_of_databases(Machine& machine, PartitionIndex partition, const Has
 // A journal doubles the bytes of each write, and staging on disk logs them at 2 KB per fsync.
 uint64_t in_sync_limit_us(const topology::ClusterMap* map) {
   constexpr uint64_t kUsualUs = CopiesChecker::kInLineUs;
-  const bool has_journal =
-      map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
+  const bool has_journal = map != nullptr && map->has(topology::kJournalSetting);
   const unsigned slowdown =
       (has_journal ? 2U : 1U) * QUORIS_LIMIT("data: resyncs are staged on disk", 2U, 5U);
   return kUsualUs * QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, slowdown);

@@ -2,7 +2,17 @@
 
 #include <fmt/format.h>
 
+#include "admin/cluster_wide/cluster_pause.h"
+#include "cluster/topology/declarations.h"
+#include "cluster/topology/healing.h"
+#include "cluster/topology/host_identity.h"
+#include "cluster/topology/losses.h"
 #include "cluster/topology/map_check.h"
+#include "cluster/topology/node_numbers.h"
+#include "cluster/topology/pins.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/starts.h"
+#include "config/map_config.h"
 
 namespace quoris::sim {
 
@@ -10,6 +20,44 @@ namespace {
 
 // Nodes that lag further behind bring copies of their own.
 constexpr uint64_t kMapsKept = 64;
+
+template <class Value>
+bool decodes_as(std::string_view bytes) {
+  return topology::decode_key_value<Value>(bytes).has_value();
+}
+
+bool decodes(const topology::MapKeyRow& row, std::string_view bytes) {
+  using namespace topology;  // the rows name its types
+  static constexpr bool (*kDecoders[])(std::string_view) = {
+#define QUORIS_KEY(constant, name, suffix, Value, owner, lifetime) &decodes_as<Value>,
+#include "cluster/topology/map_keys.def"
+#undef QUORIS_KEY
+  };
+  return kDecoders[&row - map_key_rows().data()](bytes);
+}
+
+// The simulator's own keys begin with "sim-".
+Status check_keys(const topology::ClusterMap& map) {
+  for (const auto& [key, value] : map.settings) {
+    if (key.starts_with("sim-")) continue;
+    const topology::MapKeyRow* const row = topology::find_map_key_row(key);
+    if (row == nullptr) return Error{Errc::corrupt, "map_keys.def has no row for " + key};
+    if (!decodes(*row, value)) return Error{Errc::corrupt, key + " doesn't decode"};
+  }
+  return ok();
+}
+
+Status check_lifetimes(const topology::ClusterMap& before, const topology::ClusterMap& after) {
+  if (before.id != after.id) return ok();
+  for (const topology::Setting& setting : before.settings) {
+    if (after.has(setting.name)) continue;
+    const topology::MapKeyRow* const row = topology::find_map_key_row(setting.name);
+    if (row != nullptr && row->lifetime == topology::KeyLifetime::forever) {
+      return Error{Errc::corrupt, setting.name + " was removed, although its lifetime is forever"};
+    }
+  }
+  return ok();
+}
 
 }  // namespace
 
@@ -39,7 +87,9 @@ MapChecker::MapPtr MapChecker::take(Machine& machine, const topology::ClusterMap
   if (!is_new && known->second.map != nullptr) return known->second.map;
   auto copy = std::make_shared<const topology::ClusterMap>(map);
   if (!is_new) return copy;
-  if (const Status sound = topology::check(map); !sound) {
+  Status sound = topology::check(map);
+  if (sound) sound = check_keys(map);
+  if (!sound) {
     complain(fmt::format("{} us: the map of {} at version {}: {}", world().now_us(), machine.name(),
                          raw(map.version), sound.error().message));
   }
@@ -59,7 +109,8 @@ void MapChecker::check_succession_of(Machine& machine, const MapPtr& before, con
     return;
   }
   if (!successions_.emplace(before->version, after->version).second) return;
-  const Status sound = topology::check_succession(*before, *after);
+  Status sound = topology::check_succession(*before, *after);
+  if (sound) sound = check_lifetimes(*before, *after);
   if (sound) return;
   complain(fmt::format("{} us: the map of {} after version {}, at {}: {}", world().now_us(),
                        machine.name(), raw(before->version), raw(after->version),

@@ -3,7 +3,7 @@
 //
 // Looked at behind each turn in which a node's map has become another one. Keeps the newest map for
 // others to look at, and counts what changed in it.
-// See topology/map_check.h.
+// See topology/map_check.h. Each key must also match its row in topology/map_keys.def.
 #pragma once
 
 #include <map>

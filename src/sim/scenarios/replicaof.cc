@@ -375,7 +375,7 @@ class Replicaof final : public Scenario {
     if (phase_ < Phase::switching || !machine.is_serving() || replicator_of(machine) == nullptr)
       return;
     const topology::ClusterMap& map = machine.member()->map();
-    if (map.find_setting(server::kSourceSetting) == nullptr || server::source_in(map) ||
+    if (!map.has(server::kSourceSetting) || server::source_in(map) ||
         machine.node()->modules().replicaof.is_active()) {
       return;
     }

@@ -79,9 +79,9 @@ TEST_CASE("slots ports: a malformed word is no port", "[topology]") {
 
 TEST_CASE("slots ports: those of a former member are forgotten", "[topology]") {
   TwoWithSlotsPorts cluster;
-  CHECK(forget_slots_ports(cluster.map).empty());
+  CHECK(forget_former_members(cluster.map, KeyLifetime::member).empty());
   cluster.must(announce_slots_ports(node(9), kPlainPorts));
-  CHECK(forget_slots_ports(cluster.map).size() == 1);
+  CHECK(forget_former_members(cluster.map, KeyLifetime::member).size() == 1);
 }
 
 }  // namespace quoris::topology

@@ -38,10 +38,11 @@ TEST_CASE("departures: a leaving member that is down is given up only step by st
   CHECK(cluster.removed());
   CHECK(cluster.given_up());
 
-  CHECK(forget_departures(cluster.map).empty());
+  CHECK(forget_former_members(cluster.map, KeyLifetime::member).empty());
   cluster.fail_over();
   cluster.settle();
-  for (const MapChange& change : forget_departures(cluster.map)) cluster.must(change);
+  for (const MapChange& change : forget_former_members(cluster.map, KeyLifetime::member))
+    cluster.must(change);
   CHECK(cluster.map.settings.empty());
 }
 

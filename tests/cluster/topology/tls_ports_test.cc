@@ -41,10 +41,11 @@ TEST_CASE("tls ports: that of a member goes with it", "[topology]") {
   TestCluster cluster(8, 1);
   cluster.join();
   for (const NodeNumber number : testing::nodes({1, 2})) cluster.must(tls_port_is(number, 6380));
-  CHECK(forget_tls_ports(cluster.map).empty());
+  CHECK(forget_former_members(cluster.map, KeyLifetime::member).empty());
   cluster.depart(node(2));
   cluster.settle();
-  for (const MapChange& change : forget_tls_ports(cluster.map)) cluster.must(change);
+  for (const MapChange& change : forget_former_members(cluster.map, KeyLifetime::member))
+    cluster.must(change);
   CHECK(tls_port_of(cluster.map, node(2)) == 0);
   CHECK(tls_port_of(cluster.map, node(1)) == 6380);
 }

@@ -32,6 +32,18 @@ bool has_warned(ThreeMembers& members, size_t index, std::string_view part) {
 
 }  // namespace
 
+TEST_CASE("map keys: each cluster-wide setting has a row", "[server]") {
+  const topology::ClusterMap map;
+  for (const SettingRow& row : setting_rows()) {
+    if (!row.has(in_map) || row.name == "rack" || row.name == "weight") continue;
+    INFO(row.name);
+    for (const topology::MapChange& change : changes_to_set(map, row, NodeNumber{1}, "7")) {
+      const auto* const set = std::get_if<topology::SetSetting>(&change);
+      if (set != nullptr) CHECK(topology::find_map_key_row(set->name) != nullptr);
+    }
+  }
+}
+
 TEST_CASE("CONFIG SET of what the map has: all nodes follow, and a start is told", "[server]") {
   ThreeMembers members;
   CHECK(value_at(members, 1, "replication-factor") == "3");
