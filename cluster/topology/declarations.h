@@ -46,7 +46,7 @@ struct Adopted {
   Declaration values{};
   // Hashes of earlier values of `requirepass`, oldest first.
   std::vector<std::string> retired_passwords{};
-  // The upgrade recorded a `requirepass` that the default user did not have.
+  // The migration recorded a `requirepass` that the default user did not have.
   bool has_unapplied_password = false;
 
   [[nodiscard]] bool has(const Setting& declared) const;
@@ -57,7 +57,7 @@ struct Adopted {
       kFields{};
 };
 
-// Returns nothing for a stored map that predates declarations, until the leader records them.
+// Returns nothing until the migration (src/config/declared/migration.h) has written the record.
 [[nodiscard]] std::optional<Adopted> adopted_in(const ClusterMap& map);
 // Returns nothing if the record is too large for the map.
 [[nodiscard]] std::optional<MapChange> record_adopted(const ClusterMap& map, const Adopted& next);

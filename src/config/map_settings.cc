@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
+#include "config/declared/migration.h"
 #include "config/declared/overrides.h"
 #include "config/map_users.h"
 #include "server/exec/node_context.h"
@@ -43,26 +43,18 @@ std::string_view name_in_map(const SettingRow& row) {
   return row.name == "rebalance-rate" ? topology::kMoveRateSetting : row.name;
 }
 
-// Some defaults apply only to new clusters, which record them. Returns what older clusters use.
-std::optional<std::string> value_after_upgrade(const SettingRow& row) {
-  if (row.name == topology::kSpreadReplicasSetting) return "no";
-  if (row.name == topology::kOnDataLossSetting) return std::string(topology::kContinueOnDataLoss);
-  if (row.name == topology::kHealAfterSetting || row.name == topology::kForgetAfterSetting)
-    return "0";
-  return std::nullopt;
-}
-
 std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
                                  const std::string& value) {
   const std::optional<PlacementSetting> found = placement_setting_of(row, member);
   if (!found) {
     const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = value};
-    return {[change](const ClusterMap& map) -> std::optional<topology::MapChange> {
+    const ChangeStep set = [change](const ClusterMap& map) -> std::optional<topology::MapChange> {
       // Even an empty value would raise the directories' data format.
       if (change.name == topology::kKeyGroupsSetting && change.value == key_groups_of(map))
         return std::nullopt;
       return change;
-    }};
+    };
+    return {set, [name = row.name](const ClusterMap& map) { return confirm_setting(map, name); }};
   }
   const PlacementSetting placement{.kind = found->kind, .node = found->node, .value = value};
   return {[placement](const ClusterMap& map) { return note_before(map, placement); },
@@ -101,7 +93,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
     return present_value(map, *placement);
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
-  if (std::optional<std::string> value = value_after_upgrade(row)) return value;
+  if (const auto value = implied_value(row.name)) return std::string(*value);
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       row.name == topology::kDegradedLatencySetting || row.name == topology::kAutoSplitSetting ||
@@ -188,7 +180,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
   std::vector<topology::Setting> found{topology::forming_marker()};
   for (const SettingRow& row : setting_rows()) {
     const bool is_of_all = row.has(in_map) && !placement_setting_of(row, topology::kNoNode);
-    const bool is_recorded = settings.is_given(row.name) || value_after_upgrade(row).has_value();
+    const bool is_recorded = settings.is_given(row.name) || implied_value(row.name).has_value();
     if (!is_of_all || !is_recorded) continue;
     if (row.name == topology::kKeyGroupsSetting && settings.values().key_groups.empty()) continue;
     found.push_back(

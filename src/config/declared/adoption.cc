@@ -15,6 +15,7 @@
 #include "cluster/topology/split_policy.h"
 #include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
+#include "config/declared/migration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
 #include "config/map_config.h"
@@ -59,10 +60,9 @@ class Adopter {
       Adoption adoption = adopt_placement(declarer, adopted.has_value());
       if (!adoption.changes.empty()) return adoption;
     }
-    if (!adopted) return record_upgrade();
+    std::vector<MapChange> migration = next_migration(map_);
+    if (!migration.empty() || !has_adoption_records(map_)) return {.changes = std::move(migration)};
     adopted_ = *std::move(adopted);
-    std::vector<MapChange> changes = record_older_overrides(map_, adopted_);
-    if (!changes.empty()) return {.changes = std::move(changes)};
     for (const Setting& declared : distinct_declarations(map_)) {
       Adoption adoption = adopt(declared);
       if (!adoption.changes.empty()) return adoption;
@@ -93,29 +93,6 @@ class Adopter {
       return adoption;
     }
     return {};
-  }
-
-  // Older releases ignored these declarations, and commands may have overridden them long ago.
-  [[nodiscard]] Adoption record_upgrade() const {
-    Adopted first;
-    for (const Setting& declared : distinct_declarations(map_)) {
-      const bool forbids_split = declared.name == topology::kAutoSplitSetting &&
-                                 declared.value == "no" &&
-                                 map_.find_setting(declared.name) == nullptr;
-      if (forbids_split || QUORIS_PLANTED("declared: an upgrade applies old declarations"))
-        continue;
-      if (declared.name == topology::kKeyGroupsSetting) continue;  // no older release had it
-      // A local setting is adopted only unanimously, so one value is enough. It may have many.
-      if (declared_kind(*find_setting(declared.name)) == DeclaredKind::local &&
-          topology::declared_value(first.values, declared.name) != nullptr) {
-        continue;
-      }
-      first.values.push_back(declared);
-      if (declared.name == kPasswordSetting && lacks_password(map_, declared.value)) {
-        first.has_unapplied_password = true;
-      }
-    }
-    return with_record({}, first);
   }
 
   [[nodiscard]] bool is_agreed(const Setting& declared, DeclaredKind kind) const {
@@ -180,8 +157,6 @@ class Adopter {
         break;
       case DeclaredKind::local:
         change = unset_config_entry(declared);
-        // An older release announced fewer settings, so this one may only seem new.
-        if (change && map_.find_setting(kOverridesRecordedSetting) == nullptr) return std::nullopt;
         break;
     }
     std::vector<MapChange> changes;

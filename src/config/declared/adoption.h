@@ -18,8 +18,8 @@ struct Adoption {
   std::vector<topology::MapChange> changes{};
 };
 
-// Returns the leader's next adoption, which has no changes if none is due. `own_users` are the ACL
-// lines that the leader was started with.
+// Returns the leader's next adoption or step of the migration, which has no changes if none is due.
+// `own_users` are the ACL lines that the leader was started with.
 [[nodiscard]] Adoption next_adoption(const topology::ClusterMap& map,
                                      std::span<const std::string> own_users);
 

@@ -55,7 +55,7 @@ class DifferenceFinder {
   }
 
  private:
-  // During an upgrade no declaration counts as new.
+  // Before the migration no declaration counts as new.
   [[nodiscard]] bool is_new(const Setting& declared) const {
     return adopted_ && !adopted_->has(declared);
   }

@@ -1,13 +1,11 @@
 #include "config/declared/overrides.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/planted.h"
 #include "config/declared/declaration.h"
 #include "config/declared/password_rotation.h"
 #include "config/map_config.h"
-#include "config/map_settings.h"
 
 namespace quoris::server {
 
@@ -38,25 +36,6 @@ std::optional<MapChange> record_override(const ClusterMap& map,
   }
   if (is_set(kPasswordSetting)) next.has_unapplied_password = false;
   return next == *adopted ? std::nullopt : topology::record_adopted(map, next);
-}
-
-std::vector<MapChange> record_older_overrides(const ClusterMap& map, const Adopted& adopted) {
-  std::vector<MapChange> changes;
-  if (map.find_setting(kOverridesRecordedSetting) != nullptr) return changes;
-  std::vector<std::string> names;
-  for (const ConfigEntry& entry : config_entries(map)) names.push_back(entry.name);
-  for (const SettingRow& row : setting_rows()) {
-    if (declared_kind(row) != DeclaredKind::cluster_wide) continue;
-    const std::optional<std::string> value = value_in_map(map, row, topology::kNoNode);
-    if (!value || adopted.has({.name = std::string(row.name), .value = *value})) continue;
-    const bool was_declared = topology::declared_value(adopted.values, row.name) != nullptr;
-    if (was_declared || !is_default_in_cluster(row, *value)) names.emplace_back(row.name);
-  }
-  if (QUORIS_PLANTED("declared: older overrides are not recorded")) names.clear();
-  if (auto record = record_override(map, names)) changes.push_back(*std::move(record));
-  changes.emplace_back(
-      topology::SetSetting{.name = std::string(kOverridesRecordedSetting), .value = "yes"});
-  return changes;
 }
 
 std::optional<MapChange> forget_abandoned_values(const ClusterMap& map, const Adopted& adopted) {

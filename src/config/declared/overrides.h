@@ -5,7 +5,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "cluster/topology/declarations.h"
 
@@ -16,10 +15,6 @@ using topology::kOverridesRecordedSetting;
 // Returns the change, if any, that has to precede a command which sets these settings.
 [[nodiscard]] std::optional<topology::MapChange> record_override(
     const topology::ClusterMap& map, std::span<const std::string> names);
-
-// Returns the changes that do the same for the commands of older releases, once.
-[[nodiscard]] std::vector<topology::MapChange> record_older_overrides(
-    const topology::ClusterMap& map, const topology::Adopted& adopted);
 
 // Forgets recorded values that all members have given up, so that a return to one is a change.
 [[nodiscard]] std::optional<topology::MapChange> forget_abandoned_values(

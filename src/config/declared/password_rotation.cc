@@ -48,7 +48,7 @@ std::optional<topology::MapChange> replace_password(const topology::ClusterMap& 
                                                     const topology::Adopted& adopted,
                                                     const std::string& password) {
   std::vector<std::string> rules;
-  // If an older release ignored `requirepass`, the password to replace is unknown, so all go.
+  // If `requirepass` was never applied, the password to replace is unknown, so all go.
   bool replaces_all = adopted.has_unapplied_password && lacks_password(map, password);
   for (const topology::Setting& setting : adopted.values) {
     if (setting.name != kPasswordSetting) continue;

@@ -13,6 +13,7 @@
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/split.h"
+#include "config/declared/migration.h"
 #include "monitoring/parts.h"
 #include "monitoring/verdict/absent_members.h"
 #include "monitoring/verdict/loss_conditions.h"
@@ -198,9 +199,8 @@ void add_healing(const ClusterView& view, Verdict& verdict) {
     if (is_absent(view, member.number)) blame_absence(vacated);
   }
   // Without a further member, neither setting has an effect.
-  const bool is_unset = map.find_setting(topology::kHealAfterSetting) == nullptr &&
-                        map.find_setting(topology::kForgetAfterSetting) == nullptr;
-  if (is_unset && map.members.size() > map.replication_wanted) verdict.add(Condition::healing_off);
+  if (is_healing_unconfirmed(map) && map.members.size() > map.replication_wanted)
+    verdict.add(Condition::healing_off);
 }
 
 void advise_split(const ClusterView& view, Verdict& verdict) {

@@ -18,16 +18,14 @@ constexpr SettingRow kHealingSettingRows[] = {
      .kind =
          Integer{.field = &V::heal_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
      .help = "Seconds that a member may be down or unfit before its replicas move to other nodes. "
-             "0: only "
-             "when a new node joins. A cluster that predates this setting has 0."},
+             "0: only when a new node joins."},
     {.name = "forget-after",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
      .kind =
          Integer{.field = &V::forget_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
      .help = "Seconds that a dead member stays listed after its replicas have moved. Writes at ANY "
-             "or ONE that only it holds are then lost. 0: it stays. A cluster that predates this "
-             "setting has 0."},
+             "or ONE that only it holds are then lost. 0: it stays."},
     {.name = "on-data-loss",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

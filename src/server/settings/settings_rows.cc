@@ -558,8 +558,7 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | in_map,
      .kind = YesNo{&V::spread_replicas},
      .help = "Spreads each partition's replicas evenly over racks, and over the hosts within a "
-             "rack. With `no`, placement ignores hosts. A cluster that predates this setting "
-             "has `no` until CONFIG SET changes it, which may start rebalancing."},
+             "rack. With `no`, placement ignores hosts. A change may start rebalancing."},
     {.name = "weight",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | immutable | in_map,

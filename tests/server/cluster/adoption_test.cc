@@ -16,6 +16,7 @@
 #include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/declared/differences.h"
+#include "config/declared/migration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
 #include "config/map_config.h"
@@ -451,6 +452,88 @@ TEST_CASE("declared: a password that an older release ignored is a warning", "[s
   cluster.roll({{"requirepass", "next"}});
   CHECK(cluster.accepts("next"));
   CHECK_FALSE(cluster.accepts("old"));
+}
+
+TEST_CASE("declared: the migration writes the old defaults once", "[server]") {
+  fails_with("declared: the migration writes the new defaults");
+  DeclaringCluster cluster({}, Origin::older_release);
+  const Flags flags{{"heal-after", "300"}, {"spread-replicas", "yes"}};
+  for (uint16_t number = 1; number <= 3; ++number) cluster.announce(number, flags);
+  // Each change comes from another leader, and users see the same after each.
+  size_t changes = 0;
+  for (; changes < 20; ++changes) {
+    CHECK(cluster.value("heal-after") == "0");
+    CHECK(cluster.value("forget-after") == "0");
+    CHECK(cluster.value("spread-replicas") == "no");
+    CHECK(cluster.value("on-data-loss") == "continue");
+    CHECK(cluster.condition() == "overridden");
+    CHECK(describe_undeclared_values(cluster.map).empty());
+    CHECK(is_healing_unconfirmed(cluster.map));
+    const Adoption next = next_adoption(cluster.map, {});
+    if (next.changes.empty()) break;
+    cluster.must(next.changes.front());
+  }
+  CHECK(changes == 6);  // the mark, three values and two records
+  CHECK(cluster.map.copy_setting("heal-after") == "0");
+  CHECK(cluster.map.copy_setting("forget-after") == "0");
+  CHECK(cluster.map.copy_setting("spread-replicas") == "no");
+  CHECK_FALSE(cluster.map.has("on-data-loss"));
+  CHECK(has_adoption_records(cluster.map));
+}
+
+TEST_CASE("declared: a new cluster needs no migration", "[server]") {
+  DeclaringCluster cluster({}, Origin::older_release);
+  const Settings settings = settings_of({{"heal-after", "0"}, {"forget-after", "0"}});
+  cluster.put(settings_to_found_with(settings));
+  cluster.put(adoption_at_bootstrap(settings, false));
+  CHECK(next_migration(cluster.map).empty());
+  CHECK_FALSE(is_healing_unconfirmed(cluster.map));
+}
+
+TEST_CASE("declared: a late migration undoes no command", "[server]") {
+  DeclaringCluster cluster({}, Origin::older_release);
+  const std::vector<topology::MapChange> late = next_migration(cluster.map);
+  cluster.config_set("heal-after", "300");
+  cluster.config_set("spread-replicas", "yes");
+  for (const auto& change : late) static_cast<void>(cluster.propose(change));
+  cluster.roll({});
+  CHECK(cluster.value("heal-after") == "300");
+  CHECK(cluster.value("forget-after") == "0");
+  CHECK(cluster.value("spread-replicas") == "yes");
+  CHECK_FALSE(cluster.map.has(topology::kHealingUnconfirmedSetting));
+}
+
+TEST_CASE("declared: healing is unconfirmed until a user sets it", "[server]") {
+  const std::string name = GENERATE("heal-after", "forget-after");
+  DeclaringCluster cluster({}, Origin::older_release);
+  cluster.roll({});
+  cluster.config_set("spread-replicas", "yes");
+  CHECK(is_healing_unconfirmed(cluster.map));
+  SECTION("by command") { cluster.config_set(name, "60"); }
+  SECTION("by declaration") { cluster.roll({{name, "60"}}); }
+  SECTION("on a member of 0.6.0") { cluster.map.put_setting(name, "60"); }
+  CHECK(cluster.value(name) == "60");
+  CHECK_FALSE(is_healing_unconfirmed(cluster.map));
+  cluster.config_set(name, "0");
+  CHECK_FALSE(is_healing_unconfirmed(cluster.map));
+}
+
+TEST_CASE("declared: the migration waits for upgraded members' declarations", "[server]") {
+  fails_with("declared: the migration records outdated declarations");
+  DeclaringCluster cluster({}, Origin::older_release);
+  for (uint16_t number = 1; number <= 3; ++number) cluster.announce(number, {});
+  const std::vector<ConfigEntry> entries{{.name = "timeout", .value = "30"}};
+  cluster.put({first_setting(topology::kAdoptedSetting, {}),
+               first_setting(kClusterConfigSetting, entries)});
+  // After a full stop, the leader sees the map before the other members have announced their start.
+  const std::string current = cluster.map.members.front().program;
+  for (size_t i = 1; i < 3; ++i) cluster.map.members[i].program = "0.5.0";
+  cluster.lead();
+  for (topology::Member& member : cluster.map.members) member.program = current;
+  for (uint16_t number = 1; number <= 3; ++number) cluster.announce(number, {{"timeout", "0"}});
+  cluster.lead();
+  CHECK(has_adoption_records(cluster.map));
+  CHECK(config_entries(cluster.map) == entries);
 }
 
 TEST_CASE("declared: replicaof neither erases data nor undoes a promotion", "[server]") {
