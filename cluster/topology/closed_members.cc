@@ -27,7 +27,7 @@ bool must_move(const ClusterMap& map, const Partition& partition) {
 }
 
 bool is_marked_unfit(const ClusterMap& map, NodeNumber node) {
-  return map.has(kUnfitNode.of(node)) && supports(map, Feature::safe_healing);
+  return map.has(kUnfitNode.of(node));
 }
 
 SetSetting mark_unfit(NodeNumber node, bool is_unfit) {

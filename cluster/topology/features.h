@@ -69,11 +69,4 @@ struct FeatureGate {
 // False for a map without members. Takes time linear in the number of members.
 [[nodiscard]] bool supports(const ClusterMap& map, Feature feature);
 
-// Is set, for good, once a member has stored the definition of an index.
-inline constexpr std::string_view kIndexesSetting = "search-indexes";
-
-// Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
-// again.
-inline constexpr std::string_view kJournalSetting = "journal";
-
 }  // namespace quoris::topology

@@ -16,6 +16,7 @@
 #include "base/table_sizes.h"
 #include "routing/plan.h"
 #include "routing/plan_recorder.h"
+#include "server/connection/session.h"
 
 namespace quoris::member {
 class Requests;
@@ -28,7 +29,6 @@ class Exec;
 class ReplyGroups;
 class Runtime;
 class SegmentJournal;
-class Session;
 class SharedData;
 
 class Driver {

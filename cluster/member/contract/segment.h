@@ -19,7 +19,7 @@ struct RunResult {
   uint64_t awaited = 0;  // the change that the replicas must have: `count`, or an earlier one
   Level level = Level::quorum;
   bool needs_confirmation = false;  // a command changed nothing
-  // The command changed nothing, and `awaited` is not committed. Requests::awaited_by() may lower it.
+  // The command changed nothing, and `awaited` is still open. Requests::awaited_by() may lower it.
   bool may_await_less = false;
   size_t change_bytes = 0;
   uint64_t watched = 0;  // from Watcher::on_read(), for the simulator

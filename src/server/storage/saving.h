@@ -13,8 +13,8 @@
 //
 //   idle -> awaiting_log -> starting -> walking -> awaiting_sync -> closing -> publishing -> idle
 //
-// A failure ends any phase. If it was for lack of space that can be freed, or if a split has dropped
-// the walk, the snapshot goes to `awaiting_room`, and from there to `starting` again.
+// A failure ends any phase. If it was for lack of space that can be freed, or if a split has
+// dropped the walk, the snapshot goes to `awaiting_room`, and from there to `starting` again.
 //
 // Source: docs/durability.md.
 #pragma once

@@ -138,7 +138,7 @@ class BackupFollower {
   }
 
   Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) const {
-    // Other servers may refuse these, which does no harm. Valkey sends field TTLs only to version 9.
+    // Other servers may refuse these without harm. Valkey sends field TTLs only to version 9.
     const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory});
     if (quoris && !quoris->text.starts_with("QUORIS"))
       static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));

@@ -9,7 +9,6 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/map_codec.h"
-#include "cluster/topology/member_settings.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split_changes.h"
@@ -131,7 +130,7 @@ TEST_CASE("split: a stored log replays with the releases that it names", "[topol
   SECTION("surplus marks") {
     const NodeNumber fourth = cluster.join();
     REQUIRE(split_obstacle(cluster.map, true).empty());
-    cluster.set(std::string(kSurplusPrefix) + std::to_string(raw(fourth)), "yes");
+    cluster.set(kSurplusNode.of(fourth), "yes");
     CHECK_FALSE(split_obstacle(cluster.map, true).empty());
     cluster.map.find(node(2))->program = "0.4.0";
     CHECK(split_obstacle(cluster.map, true).empty());
