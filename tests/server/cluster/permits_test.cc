@@ -161,10 +161,15 @@ TEST_CASE("permits: a node defers at most 16 commands per queue", "[server]") {
 
 TEST_CASE("permits: a busy queue keeps most of its throughput", "[server]") {
   PermitBench ordered(1);
+  PermitBench racing(1);
   const std::string_view pop = "BLPOP other {0} 0";
-  CHECK(jobs_done(ordered, pop, 20) > 100000);
-  CHECK(jobs_done(ordered, pop, 100) > 100000);
-  CHECK(jobs_done(ordered, pop, 8) > 100000);
+  const std::string_view poll = "LPOP {0}";  // needs no permit
+  for (const int jobs : {20, 100}) {
+    CAPTURE(jobs);
+    CHECK(jobs_done(ordered, pop, jobs) > jobs_done(racing, poll, jobs) / 2);
+  }
+  // Single permits reach an eighth.
+  CHECK(jobs_done(ordered, pop, 8) > jobs_done(racing, poll, 8) / 3);
   // Without a backlog each job needs a permit, which takes less than two round trips of 2 ms.
   CHECK(jobs_done(ordered, pop, 4) > 150 / 4);
 }
