@@ -288,6 +288,9 @@ void follow(Bench& bench) {
   const uint64_t request = bench.heard<PositionReport>(kSecond).at(0).request;
   const PartitionEpoch where = bench.where();
   bench.say(kSecond, LeafHashes{.where = where, .request = request, .hashes = {0}});
+  bench.say(kSecond, ResyncResults{.where = where,
+                                   .request = request,
+                                   .snapshot = {.complete_from = where.epoch, .origins = {}}});
   bench.say(kSecond, InSync{.where = where, .request = request, .state = state_at(where.epoch, 0)});
   REQUIRE(bench.replica().is_in_sync());
 }

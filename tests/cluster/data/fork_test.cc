@@ -34,10 +34,10 @@ struct Growable {
   }
 
   // Lets this node finish the takeover of a partition.
-  void report_same_position(uint16_t partition = 0) {
-    bench.say(kSecond, PositionReport{.where = bench.where(partition),
-                                      .request = 1,
-                                      .state = bench.replica(partition).state()});
+  void report_same_position(uint16_t partition = 0, NodeNumber from = kSecond) {
+    bench.say(from, PositionReport{.where = bench.where(partition),
+                                   .request = 1,
+                                   .state = bench.replica(partition).state()});
   }
 
   void receive(const std::string& key) {
@@ -199,7 +199,7 @@ TEST_CASE_METHOD(Growable, "fork: the same primary waits for no lease", "[data]"
   fails_with("fork: new partitions have no earlier epoch");
   lead(bench);
   split(kSelf);
-  report_same_position(kOfX);
+  for (const NodeNumber node : {kSecond, kThird}) report_same_position(kOfX, node);
   CHECK(bench.replicator->is_led_here(PartitionIndex{kOfX}));
 }
 
@@ -221,7 +221,7 @@ TEST_CASE_METHOD(Growable, "fork: an older hint does not revive a deleted key", 
   lead(bench);
   hint(0, store::MutationKind::remove, 40);
   split(kSelf);
-  report_same_position(kOfX);
+  for (const NodeNumber node : {kSecond, kThird}) report_same_position(kOfX, node);
   hint(kOfX, store::MutationKind::put_string, 20);
   CHECK(bench.value_of("x", kOfX) == "-");
   hint(kOfX, store::MutationKind::put_string, 60);

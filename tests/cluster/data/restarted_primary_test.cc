@@ -148,10 +148,12 @@ TEST_CASE("restarted primary: it keeps its replica if that may be needed", "[dat
   }
 }
 
-TEST_CASE("restarted primary: it does not wait if the others have no table either", "[data]") {
+TEST_CASE("restarted primary: it waits briefly for a third replica if none has a table", "[data]") {
   Bench bench;
   restart_as_primary(bench);
   bench.report_position(kThird, state_at(Epoch{1}, GENERATE(4U, 5U)));
+  CHECK_FALSE(has_taken_over(bench));
+  bench.pass(550);
   CHECK(has_taken_over(bench));
 }
 
@@ -164,6 +166,7 @@ TEST_CASE("restarted primary: it does without a table that never arrives", "[dat
     bench.pass(550);
   }
   report_with_results(bench, kThird, 5);
+  bench.report_position(kSecond, state_at(Epoch{1}, 5));
   CHECK(has_taken_over(bench));
 }
 

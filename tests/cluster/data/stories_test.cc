@@ -184,7 +184,7 @@ TEST_CASE("stories: a later epoch wins a takeover, whatever an earlier one has c
     bench.begin_epoch(kThird, kAll);
     bench.begin_epoch(kSelf, kAll);
     bench.open();
-    bench.report_position(kSecond, state_at(Epoch{2}, 5));
+    bench.report_position(kSecond, state_at(Epoch{2}, 5), 1 | PositionReport::kHasResults);
     return bench.heard<Fetch>(kSecond).size() == 1;
   });
 }

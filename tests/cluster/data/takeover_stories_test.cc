@@ -14,7 +14,7 @@ void take_over_shortened(Bench& bench) {
   bench.begin_epoch(kSecond, kAll);
   bench.begin_epoch(kSelf, kAll);
   bench.open();
-  bench.report_position(kThird, state_at(Epoch{1}, 5));
+  bench.report_position(kThird, state_at(Epoch{1}, 5), 1 | PositionReport::kHasResults);
 }
 
 TEST_CASE("takeovers: a copy that may lack its end counts for nothing", "[data]") {
@@ -35,7 +35,7 @@ TEST_CASE("takeovers: a replica that has lost its whole log does not count", "[d
     bench.begin_epoch(kSecond, kAll);
     bench.begin_epoch(kSelf, kAll);
     bench.open();
-    bench.report_position(kThird, state_at(Epoch{1}, 3));
+    bench.report_position(kThird, state_at(Epoch{1}, 3), 1 | PositionReport::kHasResults);
     bench.report_position(kSecond, state_at(Epoch{1}, 5));
     return bench.heard<Fetch>(kThird).empty() && bench.heard<Fetch>(kSecond).size() == 1;
   });
