@@ -87,7 +87,7 @@ TEST_CASE("healer: without reports, gossip tells whether a receiver has room", "
     for (auto& [number, view] : cluster.views) view.flags |= Notes::kEvicts;
   }
   SECTION("as much as a member that has the data") { cluster.views[1].load->maxmemory = 900'000; }
-  cluster.run(3);
+  cluster.run(7);  // the leader waits 3 s for reports
   CHECK_FALSE(cluster.holds(3));
 }
 
