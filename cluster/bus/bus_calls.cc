@@ -95,6 +95,11 @@ void Bus::call(Seed& seed) {
 void Bus::call(Peer& peer, LinkKind kind) {
   PeerLink& link = peer.link(kind);
   if (link.out != nullptr || env_.clock.monotonic_ns() < link.backoff.next_ns) return;
+  // A pending call to a seed at the same address comes first, for the same reason.
+  const auto is_called = [&peer](const Seed& seed) {
+    return seed.connection != nullptr && !seed.is_vacant && seed.address == peer.member->address;
+  };
+  if (kind == LinkKind::control && std::ranges::any_of(seeds_, is_called)) return;
   link.out = make_connection(link.counters);
   link.out->set_peer(peer.id);
   link.out->call(env_.transport, {.address = peer.member->address,

@@ -314,6 +314,8 @@ TEST_CASE("bus: a member that is also a seed is called once", "[bus]") {
   const std::vector<Member> members{member_of(1), member_of(2)};
   world.add(1).bus.set_members(members);
   TestNode& node = world.add(2);
+  const bool is_seed_first = GENERATE(false, true);
+  if (is_seed_first) node.bus.set_seeds({address_of(1)});
   node.bus.set_members(members);
   node.bus.set_seeds({address_of(1)});
   world.run_ms(2000);
