@@ -10,6 +10,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
+#include "cluster/control/identity/contacts.h"
 #include "cluster/control/identity/copy_check.h"
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/fork_alarm.h"
@@ -369,6 +370,7 @@ void Control::do_what_is_due() {
     forming_.count_listening_time();
     fork_alarm_->run();
     second_cluster_.expire();
+    if (known_leader_ == raft::kNobody) search_for_cluster(context_, monitor_, peers_);
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();
@@ -580,6 +582,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
     }
     return depart("this node was removed from the cluster; its data directory is no longer needed");
   }
+  remember_forgotten(context_, self_, before);
   if (before.members != map_.members) update_peers();
   publish_notes();
 }
