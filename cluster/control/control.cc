@@ -10,6 +10,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
+#include "cluster/control/health/map_shortcut.h"
 #include "cluster/control/identity/contacts.h"
 #include "cluster/control/identity/copy_check.h"
 #include "cluster/control/identity/directory_trust.h"
@@ -399,6 +400,8 @@ bool Control::take_raft_output() {
     std::visit([&](const auto& message) { peers_.send(outgoing.to, message); }, outgoing.message);
     if (std::holds_alternative<raft::Heartbeat>(outgoing.message)) {
       leases_.answer_request(outgoing.to, *raft_);
+    } else if (const auto* append = std::get_if<raft::Append>(&outgoing.message)) {
+      send_by_shortcut(context_, links_, monitor_.reports(), *gossip_, outgoing.to, *append);
     }
   }
   if (output.restore == nullptr && output.committed.empty()) return true;
