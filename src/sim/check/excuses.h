@@ -34,6 +34,7 @@ namespace quoris::sim {
   X(health_fault, "health: a member is degraded after a fault") \
   X(health_flapping, "health: a member is flapping after two faults") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
+  X(idmp_clocks, "idempotent-producers: wrong clocks have expired an iid") \
   X(indexes_clocks, "indexes: wrong clocks have moved an expiry") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
   X(liveness_thin_link, "liveness: the primary's link is mildly thin or lossy") \

@@ -1,15 +1,17 @@
 // Scenario: producers send each entry with XADD IDMP until it is acknowledged, and sometimes again.
 //
 // All acknowledgements of one iid name the same entry, and the stream has that entry and no other
-// with this iid. A clock jump may expire an iid early, so entries whose IDs are further apart than
-// the default duration do not count as duplicates.
+// with this iid. An iid expires by the cluster time, so a second entry is allowed once that time
+// has passed the first entry's ID by the default duration, even if it has stepped back since.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
 
 #include "base/text.h"
+#include "node/node.h"
 #include "sim/scenarios/client_scenario.h"
 #include "store/collections/idmp_config.h"
 
@@ -56,16 +58,31 @@ class IdempotentProducersScenario final : public ClientScenario {
          });
   }
 
+  // TimeChecker demands that only a majority of wrong clocks moves the cluster time.
+  void on_turn(Machine& machine) override {
+    if (machine.node() == nullptr || !machine.node()->runtime().knows_time()) return;
+    const auto time_ms = static_cast<uint64_t>(machine.node()->runtime().data_time_ms());
+    latest_ms_ = std::max(latest_ms_, time_ms);
+    step_back_ms_max_ = std::max(step_back_ms_max_, latest_ms_ - time_ms);
+  }
+
+  // Returns true if the iid of an entry can have expired before a later entry was added.
+  [[nodiscard]] bool may_have_expired(uint64_t first_ms, uint64_t second_ms) {
+    const uint64_t expiry_ms = first_ms + store::IdmpConfig().duration_s * 1000;
+    return second_ms >= expiry_ms ||
+           excuse_if(std::min(latest_ms_, second_ms + step_back_ms_max_) >= expiry_ms,
+                     Excuse::idmp_clocks);
+  }
+
   // Returns the violation, or an empty string.
   [[nodiscard]] std::string check(const resp::Value& range) {
-    constexpr uint64_t kDurationMs = store::IdmpConfig().duration_s * 1000;
     std::map<std::string, uint64_t> added_ms;  // by iid
     for (const resp::Value& entry : range.items) {
       const std::string& id = entry.items.at(0).text;
       const std::string& iid = entry.items.at(1).items.at(1).text;
       const uint64_t ms = parse_uint64(id.substr(0, id.find('-'))).value_or(0);
       const auto earlier = added_ms.find(iid);
-      if (earlier != added_ms.end() && ms - earlier->second < kDurationMs) {
+      if (earlier != added_ms.end() && !may_have_expired(earlier->second, ms)) {
         return fmt::format("iid {} has added a second entry, {}", iid, id);
       }
       added_ms[iid] = ms;
@@ -79,6 +96,8 @@ class IdempotentProducersScenario final : public ClientScenario {
 
   std::map<std::string, std::set<std::string>> acknowledged_;  // entry IDs, by iid
   ActivePeriod period_;
+  uint64_t latest_ms_ = 0;         // the highest cluster time that any node has had
+  uint64_t step_back_ms_max_ = 0;  // the most that a node's time has been below latest_ms_
 };
 
 }  // namespace
