@@ -1,5 +1,6 @@
 // The requests of a cluster's REPLICAOF link run once and in order, however they arrive.
 #include <catch2/catch.hpp>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include "routing/remote_request.h"
 #include "server/exec/link_gate.h"
 #include "sites/replicaof/link_sequencer.h"
+#include "sites/replicaof/repeats.h"
 #include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 
@@ -116,6 +118,26 @@ TEST_CASE("link order: a transaction runs only if it is next in every partition"
   CHECK(node.admit_transaction(state_at(23), state_at(30)) == Verdict::duplicate);
   CHECK(node.admit_transaction(state_at(10), state_at(10)) == Verdict::ran);
   CHECK(node.runs == 1);
+}
+
+TEST_CASE("link order: a write of keys that succeeded behind a failure is not resent",
+          "[replica]") {
+  Follower node;
+  std::deque<Parcel> parcels;
+  const auto add = [&parcels](const std::vector<std::string_view>& words, std::string error = {}) {
+    parcels.push_back({.end_offset = 10 * (parcels.size() + 1), .error = std::move(error)});
+    parcels.back().add(words);
+  };
+  add({"INCR", "a"}, "UNCERTAIN");
+  add({"INCR", "a"});
+  add({"FUNCTION", "DELETE", "library"});
+  add({"INCR", "b"});
+  REQUIRE(keep_repeats(node.runtime().commands(), parcels, true));
+  REQUIRE(parcels.size() == 2);
+  CHECK(parcels[0].first_words() == "INCR a");
+  CHECK(parcels[0].end_offset == 20);
+  CHECK(parcels[1].first_words() == "FUNCTION DELETE");
+  CHECK(parcels[1].end_offset == 40);
 }
 
 }  // namespace quoris::server::link_order_test

@@ -8,9 +8,11 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/connection/connections.h"
+#include "server/connection/session.h"
 #include "server/exec/link_gate.h"
 #include "server/runtime/runtime.h"
 #include "sites/replicaof/repeats.h"
@@ -152,7 +154,7 @@ void Applier::conclude() {
   if (has_failed && answered_ == 0) problem_ = parcel.error;
   if (has_failed || answered_ > 0) {
     ++answered_;
-    if (answered_ == sent_) timer_.set(0);
+    timer_.set(0);
     return;
   }
   const bool ends_batches = !parcel.batch.empty() && parcel.end_offset != 0;
@@ -185,8 +187,25 @@ void Applier::on_gone() {
 
 void Applier::go_on() {
   if (answered_ > 0 && answered_ == sent_) return try_again();
+  if (answered_ > 0 && sequencer_ != nullptr) cancel_unstarted();
   flush();
   events_.on_progress();
+}
+
+// A failed parcel is resent only when all later ones are answered. Up to a thousand of those may
+// wait for one another, each for some round trips, so they are failed instead.
+void Applier::cancel_unstarted() {
+  Session* const session = client_->session();
+  member::Replication* const replication = runtime_.replication();
+  if (session == nullptr || replication == nullptr || !replication->has_begun()) return;
+  if (!QUORIS_PLANTED("server: a link's held requests delay a resend")) {
+    replication->requests().fail_held(raw(session->id()), member::Held::all);
+  }
+  // Closing the session would lose the outcome of a change of the map, for which it blocks.
+  if (sequencer_->expects_commands() && !session->is_blocked() &&
+      !QUORIS_PLANTED("server: a link's waiting commands delay a resend")) {
+    session->close_after_reply();  // on_gone() follows
+  }
 }
 
 void Applier::try_again() {

@@ -94,6 +94,7 @@ class Applier final : private InnerClient::Owner {
   void drop_front();
   void open_client();
   void go_on();
+  void cancel_unstarted();
   void try_again();
 
   Runtime& runtime_;

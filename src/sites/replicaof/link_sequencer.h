@@ -51,6 +51,9 @@ class LinkSequencer final : public LinkHooks {
   // A SELECT of the applier's own is given to the session. It sends no request.
   void expect_select() { expected_.emplace_back(); }
 
+  // The session has not begun all commands that it was given.
+  [[nodiscard]] bool expects_commands() const { return !expected_.empty(); }
+
   // Failed parcels are about to be resent. REQUIRES: all commands that were sent are answered.
   void restart_chains();
 

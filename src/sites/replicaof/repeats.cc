@@ -76,7 +76,9 @@ bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcel
                            std::ranges::any_of(reach.keys, [&](const std::string& key) {
                              return stale.contains(key);
                            });
-    if (!has_failed && !is_behind) {
+    // A primary accepts a request only after its predecessors. Functions bypass that check.
+    const bool is_in_order = !is_behind || (is_deduplicated && !reach.has_all_keys);
+    if (!has_failed && is_in_order) {
       // The place in the source's stream is that of the last one.
       if (!again.empty()) again.back().end_offset = parcel.end_offset;
       continue;

@@ -15,7 +15,8 @@ namespace quoris::server {
 
 // `parcels`: all were answered, the first one with an error that passes. Leaves those that are to
 // be sent again. False: the data has to be copied anew. `is_deduplicated`: the receivers skip what
-// they have applied (link_sequencer.h), so every command can be repeated.
+// they have applied, and refuse what would overtake a failure (link_sequencer.h). So every command
+// can be repeated, and a write of keys that has succeeded need not be.
 [[nodiscard]] bool keep_repeats(const command::CommandTable& table, std::deque<Parcel>& parcels,
                                 bool is_deduplicated = false);
 
