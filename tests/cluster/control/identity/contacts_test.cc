@@ -12,7 +12,6 @@ namespace {
 // Node 0 is the founder, so it has no contacts at first.
 struct Turnover {
   explicit Turnover(size_t size) : world(size) {
-    world.program = "0.6.0";
     world.node(0).config.partitions = 1;
     world.start_all();
     world.until([this] { return world.is_settled() && world.voters() >= 3; }, 15'000, "settled");
