@@ -15,7 +15,8 @@ std::string handover_prefix(const ClusterMap& map) {
 }
 
 NodeNumber recorded_client_master(const ClusterMap& map) {
-  const uint64_t number = map.get(kClientMasterSetting).value_or(1);
+  if (!map.has(kClientMasterSetting)) return NodeNumber{1};
+  const uint64_t number = map.get(kClientMasterSetting).value_or(0);
   return number <= kNodeNumberMax ? static_cast<NodeNumber>(number) : kNoNode;
 }
 
