@@ -57,6 +57,7 @@ struct Operation {
   uint64_t ended_us = 0;                // when its client knew the outcome
   Outcome outcome = Outcome::pending;
   std::string error = {};      // its first word; of unknown ones why
+  std::string cause = {};      // `error`, or the error of the failed part of a split command
   std::string complaint = {};  // a reply that does not fit its request
   bool is_batch = false;       // its writes are there wholly or not at all
   bool is_at_all = false;      // its connection has chosen the level ALL

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/control/identity/roll_call.h"
 #include "sim/check/progress_checker.h"
@@ -10,6 +11,42 @@
 #include "sim/world.h"
 
 namespace quoris::sim {
+
+namespace {
+
+bool has_replica_out_of_sync(World& world, const topology::ClusterMap& map,
+                             PartitionIndex partition) {
+  const auto is_in_sync = [&](NodeNumber node) {
+    Machine* const machine = machine_of(world, node);
+    if (machine == nullptr || partitions_on(*machine) != map.partitions.size()) return false;
+    const data::Replica& replica = partition_on(*machine, partition).replica();
+    return replica.is_at(replica.state().position.count);
+  };
+  const topology::Partition& entry = map.partitions[raw(partition)];
+  return !std::ranges::all_of(entry.replicas, is_in_sync) ||
+         !std::ranges::all_of(entry.future, is_in_sync);
+}
+
+// Returns true if the operation got the error that ALL gets while a replica is out of sync, and
+// needs such a replica. A write gets -UNAVAILABLE, and a read whose vote fails gets -NOPRIMARY.
+bool awaits_resync(World& world, const Operation& operation) {
+  const topology::ClusterMap* const map = newest_map(world);
+  const bool is_read = std::ranges::all_of(
+      operation.actions, [](const Action& action) { return action.kind == ActionKind::read; });
+  if (map == nullptr || !operation.is_at_all) return false;
+  if (operation.cause != (is_read ? "NOPRIMARY" : "UNAVAILABLE")) return false;
+  std::set<PartitionIndex> needed;
+  for (const Action& action : operation.actions) {
+    needed.insert(map->partition_of(slot_of_target(world, action.target)));
+  }
+  // A transaction across partitions logs its commit record in partition 0.
+  if (!is_read && needed.size() > 1) needed.insert(PartitionIndex{0});
+  return std::ranges::any_of(needed, [&](PartitionIndex partition) {
+    return has_replica_out_of_sync(world, *map, partition);
+  });
+}
+
+}  // namespace
 
 std::optional<Excuse> AvailabilityChecker::find_excuse(const Operation& operation) {
   if (operation.ended_us < ProgressChecker::kFoundingUs ||
@@ -26,9 +63,7 @@ std::optional<Excuse> AvailabilityChecker::find_excuse(const Operation& operatio
     return Excuse::availability_newcomer;
   }
   if (operation.error == "OOM") return Excuse::availability_oom;
-  if (operation.is_at_all && !copies_in_disorder(world()).empty()) {
-    return Excuse::availability_resync_at_all;
-  }
+  if (awaits_resync(world(), operation)) return Excuse::availability_resync_at_all;
   if (hits_.explains(reply_event_of(operation))) return Excuse::availability_fault_point;
   return std::nullopt;
 }

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "base/units.h"
+#include "sim/search/fault_point_hits.h"
 
 namespace quoris::sim {
 
@@ -468,6 +469,8 @@ void take_reply(Request& request, const resp::Value& reply) {
   Operation& operation = request.operation;
   if (reply.kind == Kind::error) {
     operation.error = reply.text.substr(0, reply.text.find(' '));
+    const std::string_view cause = cause_of(reply.text);
+    operation.cause = cause.substr(0, cause.find(' '));
     operation.outcome = outcome_of(operation.error);
     const bool may_be = std::ranges::find(kExpected, operation.error) != kExpected.end() ||
                         (operation.error == "TRYAGAIN" && operation.database != DbIndex{0});

@@ -4,8 +4,10 @@
 #include <catch2/catch.hpp>
 
 #include "base/units.h"
+#include "sim/check/availability_checker.h"
 #include "sim/check/health_checker.h"
 #include "sim/check/progress_checker.h"
+#include "sim/clients/workload.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -87,6 +89,64 @@ TEST_CASE("excuses: a fault point excuses only what it can have hit", "[sim]") {
     later.sent_us = Bench::kCalmUs;
     CHECK_FALSE(bench.hits.explains(later));
   }
+}
+
+TEST_CASE("excuses: a replica out of sync excuses only refusals at ALL of its own keys", "[sim]") {
+  World world(
+      {.nodes = 4, .is_cluster = true, .shares_data = true, .settings = {}, .partitions = 8});
+  const Disturbances disturbances(4);
+  const FaultPointHits hits(world);
+  world.start();
+  world.queue().run_until(5 * kUsPerSecond);
+  REQUIRE(is_healthy(world));
+  const topology::ClusterMap map = *newest_map(world);
+  // The dead node has no replica of partition 0, which transactions need beside their keys.
+  const NodeNumber dead = std::ranges::find_if(map.members, [&](const topology::Member& member) {
+                            return !topology::contains(map.partitions[0].replicas, member.number);
+                          })->number;
+  const auto find_key = [&](bool is_on_dead_node) {
+    std::string key = "k";
+    while (topology::contains(map.find(final_partition_of(world, key))->replicas, dead) !=
+           is_on_dead_node) {
+      key += 'k';
+    }
+    return key;
+  };
+  const Action write{.kind = ActionKind::write, .target = find_key(true)};
+  const Action read{.kind = ActionKind::read, .target = write.target};
+  const Action healthy_write{.kind = ActionKind::write, .target = find_key(false)};
+  machine_of(world, dead)->kill();
+
+  const auto is_reported = [&](const std::vector<Action>& actions, const std::string& error,
+                               bool is_at_all = true) {
+    Request request;
+    request.operation.actions = actions;
+    request.operation.is_at_all = is_at_all;
+    request.operation.node = machine_of(world, map.partitions[0].primary.node)->index();
+    request.operation.invoked_us = request.operation.ended_us = world.now_us();
+    resp::Value reply;
+    reply.kind = resp::Value::Kind::error;
+    reply.text = error;
+    take_reply(request, reply);
+    AvailabilityChecker checker(world, disturbances, hits);
+    Observer& observer = checker;
+    for (uint64_t i = 0; i < AvailabilityChecker::kOperationsMin; ++i) {
+      observer.on_operation(request.operation);
+    }
+    observer.on_end();
+    return !checker.complaints().empty();
+  };
+  const std::string in_part = "UNCERTAIN the command was applied to only some of the keys: ";
+  CHECK_FALSE(is_reported({write}, "UNAVAILABLE"));
+  CHECK_FALSE(is_reported({read}, "NOPRIMARY"));
+  CHECK_FALSE(is_reported({healthy_write, write}, in_part + "UNAVAILABLE ALL needs every replica"));
+
+  CHECK(is_reported({healthy_write}, "UNAVAILABLE"));
+  CHECK(is_reported({write}, "UNAVAILABLE", false));
+  CHECK(is_reported({write}, "UNCERTAIN"));
+  CHECK(is_reported({write}, "NOPRIMARY"));
+  CHECK(is_reported({read}, "UNAVAILABLE"));
+  CHECK(is_reported({healthy_write, write}, in_part + "NOPRIMARY"));
 }
 
 TEST_CASE("excuses: neither flapping nor an earlier mark explains a degraded member", "[sim]") {
