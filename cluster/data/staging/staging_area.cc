@@ -118,6 +118,7 @@ void StagingArea::end_turn() {
 // The wait ends if the other resyncs stall, or lack the disk space that the waiting ones hold.
 bool StagingArea::awaits_memory() const {
   if (!is_node_full() || !may_shrink_) return false;
+  if (QUORIS_PLANTED("data: an installation on a full node does not wait")) return false;
   const auto is_recent = [this](uint64_t at_us) {
     return parts_.now_us() < at_us + member::timing().resync_sender_timeout_us;
   };

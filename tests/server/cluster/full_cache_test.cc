@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::full_cache_test {
@@ -101,27 +102,37 @@ TEST_CASE("full cache: writes are refused only when no primary can evict", "[ser
 }
 
 TEST_CASE("full cache: a returning node frees one partition before it fills another", "[server]") {
+  fails_with("data: an installation on a full node does not wait");
+  constexpr size_t kStagingBytes = 256 << 10;
   Cache cache(32);
   cache.set("repl-backlog-size", "16kb");
-  const SharedData& data = *cache.machine(0).node().shared_data();
-  const auto key_in = [&](uint16_t partition) {
-    int number = 0;
-    while (raw(data.database_of(std::to_string(number))) != partition) ++number;
-    return std::to_string(number);
-  };
-  cache.add_hash(key_in(31), 4'000);
+  const std::string large = cache.key_led_by(1);
+  cache.add_hash(large, 4'000);
   cache.run(100);
   const uint64_t limit = cache.used(2);
   cache.machine(2).set("maxmemory", std::to_string(limit));
   cache.kill(2);
-  REQUIRE(cache.ask(0, {"SET", key_in(31), "small"}) == "+OK\r\n");
-  for (uint16_t i = 0; i < 24; ++i) cache.add_hash(key_in(i), 150);
+  REQUIRE(cache.ask(0, {"SET", large, "small"}) == "+OK\r\n");
+  const SharedData& data = *cache.machine(0).node().shared_data();
+  for (int number = 0, added = 0; added < 24; ++number) {
+    if (!data.is_led_here(data.database_of(std::to_string(number)))) continue;
+    cache.add_hash(std::to_string(number), 150);
+    ++added;
+  }
+  // The change that frees the large key comes over a slow link, so the new keys arrive first.
+  sim::SimNetwork& network = cache.world.network();
+  const sim::HostId from = cache.world.node(1).host();
+  const sim::HostId to = cache.world.node(2).host();
+  sim::LinkQuality slow = network.quality(from, to);
+  slow.latency_us += 200'000;
+  network.set_quality(from, to, slow);
   static_cast<void>(cache.begin_life(2));
-  cache.machine(2).node().shared_data()->replication().set_memory_limits({.staging = 256 << 10});
+  cache.machine(2).node().shared_data()->replication().set_memory_limits(
+      {.staging = kStagingBytes});
   const PeakMemory peak(cache.machine(2).node().storage());
   REQUIRE(cache.ask(0, {"WAITCONVERGED", "0"}) == ":1\r\n");
   REQUIRE(cache.run_until([&] { return cache.is_settled(); }));
-  CHECK(peak.bytes >= limit);
+  CHECK(peak.bytes > limit + kStagingBytes);
   CHECK(peak.bytes < limit + 1'000'000);
   cache.check_replicas();
 }
