@@ -4,7 +4,10 @@
 #include <functional>
 #include <utility>
 
+#include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/topology/healing.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::control {
 
@@ -193,6 +196,7 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
   // A late round counts for more, or a leader that is short of CPU would judge itself too late. But
   // the time of a long freeze proves nothing.
   const uint64_t step_us = std::min(now_us - std::exchange(now_us_, now_us), 3 * round_us);
+  if (records_.empty() || !topology::is_split(map)) unsplit_us_ = now_us;
   std::erase_if(records_, [&map](const auto& each) { return map.find(each.first) == nullptr; });
   const Comparison comparison(map, reports);
   const uint64_t floor_us = topology::degraded_latency_us(map);
@@ -265,6 +269,36 @@ bool HealthJudge::ignores_as_leader(NodeNumber member) const {
 std::optional<HealthJudge::Slowness> HealthJudge::slowness_of(NodeNumber member) const {
   const auto found = records_.find(member);
   return found == records_.end() ? std::nullopt : found->second.slowness;
+}
+
+// The planner keeps majorities off degraded members, but a verdict takes time. So a member counts
+// as healthy only after it has gone without a symptom for that time since the split.
+bool HealthJudge::delays_rebalancing(const ClusterMap& map) const {
+  const uint64_t split_for_us = now_us_ - unsplit_us_;
+  // A member with intermittent symptoms may never get a verdict, so the wait has a limit.
+  const uint64_t limit_us =
+      QUORIS_LIMIT("health: moves follow a split at once", options_.flap_window_us, uint64_t{0});
+  if (split_for_us >= limit_us || !topology::is_split(map) ||
+      topology::degraded_latency_us(map) == 0 || topology::has_displaced_replicas(map) ||
+      QUORIS_PLANTED("split: its moves don't wait for the nodes' health")) {
+    return false;
+  }
+  const std::vector<NodeNumber>& first = map.partitions.front().replicas;
+  const auto is_unmoved = [&first](const auto& one) { return one.settled() == first; };
+  if (first.size() < map.replication_wanted || !std::ranges::all_of(map.partitions, is_unmoved)) {
+    return false;
+  }
+  const uint64_t confirm_us = options_.confirm_rounds * options_.round_us(map.members.size());
+  size_t degraded = 0;
+  size_t unproven = 0;
+  for (const auto& [member, record] : records_) {
+    if (topology::is_degraded(map, member)) {
+      ++degraded;
+    } else if (std::min(record.well_us, split_for_us) < confirm_us) {
+      ++unproven;
+    }
+  }
+  return unproven > 0 && degraded + unproven > first.size() / 2;
 }
 
 // A failure is counted when the member returns, because only then is a restart known.

@@ -46,6 +46,10 @@ class HealthJudge {
   // Returns the latest measurement by which the member was slow, while evidence of that remains.
   [[nodiscard]] std::optional<Slowness> slowness_of(NodeNumber member) const;
 
+  // Returns true if the first moves after a split should wait, because they could give a majority
+  // of a partition's replicas to sick members that are not degraded yet.
+  [[nodiscard]] bool delays_rebalancing(const topology::ClusterMap& map) const;
+
  private:
   using Degradation = topology::Degradation;
 
@@ -91,6 +95,7 @@ class HealthJudge {
   HealthOptions options_;
   std::map<NodeNumber, Record> records_;
   uint64_t now_us_ = 0;
+  uint64_t unsplit_us_ = 0;  // the last round before the split, or else the first round
 };
 
 // Returns the node with the fastest working links to both `from` and `to`, or kNoNode.

@@ -140,6 +140,7 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
                                   .moves_at_once = options.moves_at_once,
                                   .between_plans_us = options.between_plans_us,
                                   .link_away_us = has_led_long ? options.link_away_us : 0,
+                                  .delays_moves = monitor_.judge().delays_rebalancing(context_.map),
                                   .now_us = now});
   report_healing();
   grants_.keep_members(context_.map, now);

@@ -156,7 +156,7 @@ class Decider {
             .now_us = limits_.now_us};
   }
 
-  // Returns false if all remaining moves wait for the rate limit, or for room on their receivers.
+  // Returns false if all remaining moves wait: for the rate limit, or for room or healthy nodes.
   [[nodiscard]] bool plan_moves(Planning& planning, const Healer& healer, MoveGuard& guard) {
     size_t at_once = moves_at_once();
     const uint32_t rate = at_once == topology::kAllAtOnce ? 0 : topology::moves_per_second(map_);
@@ -174,7 +174,9 @@ class Decider {
     // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
     const size_t wanted = plan.moves.size();
-    if (healer.expects_replacement(healing_facts())) plan.moves.clear();
+    // A cluster without keys is being set up, and should be ready soon.
+    const bool awaits_health = limits_.delays_moves && at_once != topology::kAllAtOnce;
+    if (awaits_health || healer.expects_replacement(healing_facts())) plan.moves.clear();
     orders_.changes = guard.admit(healing_facts(), plan.moves);
     if (!orders_.changes.empty()) return true;
     if (extra > 0 && plan.moves.size() > room) plan.moves.resize(room);

@@ -63,6 +63,7 @@ struct LeaderLimits {
   uint64_t between_plans_us = 0;
   // See Options::link_away_us. With 0, a missing link never causes a leadership transfer.
   uint64_t link_away_us = 0;
+  bool delays_moves = false;  // HealthJudge::delays_rebalancing()
   uint64_t now_us = 0;
 };
 

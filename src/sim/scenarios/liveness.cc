@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <numeric>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -126,30 +125,8 @@ class LivenessScenario final : public OutageScenario {
     direct_replies_ = slow_replies_ = tolerated_replies_ = 0;
   }
 
-  // The moves after a split avoid sick nodes only once those are degraded. Until then they may
-  // give them a majority of a partition's replicas, which leaves no healthy core.
-  void notice_lost_core() {
-    const topology::ClusterMap* const map = newest_map(world());
-    const bool degrades = kind_ == LastingFault::Kind::flap || kind_ == LastingFault::Kind::slow;
-    if (!degrades || map == nullptr) return;
-    for (size_t node = 0; node < world().nodes(); ++node) {
-      const topology::Member* const member = member_of(world().machine(node), *map);
-      if (member != nullptr && !fault_.is_in_core(node)) sick_.insert(member->number);
-    }
-    for (const topology::Partition& entry : map->partitions) {
-      const auto is_majority = [&entry](const auto& counts) {
-        return 2 * std::ranges::count_if(entry.settled(), counts) >= std::ssize(entry.settled());
-      };
-      if (is_majority([this](NodeNumber node) { return sick_.contains(node); }) &&
-          !is_majority([map](NodeNumber node) { return topology::is_degraded(*map, node); })) {
-        has_lost_core_ = true;
-      }
-    }
-  }
-
   void record(const std::string& key, const Reply& reply) {
     notice_split();
-    if (split_us_ > began_us_) notice_lost_core();
     const uint64_t latency_us = reply.ended_us - reply.sent_us;
     if (began_us_ == kNotYet) return before_.push_back(latency_us);
     if (!fault_.is_in_core(reply.node) || fault_.waits_for_slow_link(reply.node)) return;
@@ -195,7 +172,7 @@ class LivenessScenario final : public OutageScenario {
 
   [[nodiscard]] bool may_fail(const Reply& reply) const override {
     if (reply.ended_us < began_us_) return reply.sent_us < formed_us_;
-    if (!fault_.is_in_core(reply.node) || has_lost_core_) return true;
+    if (!fault_.is_in_core(reply.node)) return true;
     // A node that loses large packets is replaced before a transaction times out.
     const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1;
     return !is_prompt && reply.sent_us < began_us_ + kRecoveryUs;
@@ -222,7 +199,6 @@ class LivenessScenario final : public OutageScenario {
       if (slow_replies_ <= slow_max) return;
       if (slow_replies_ - tolerated_replies_ <= slow_max) return excuse(Excuse::liveness_thin_link);
     }
-    if (has_lost_core_) return excuse(Excuse::outage_other_faults);
     complain(
         fmt::format("the core's clients get {} % of their former rate, and {} of {} replies take "
                     "over {} us; {}",
@@ -237,8 +213,6 @@ class LivenessScenario final : public OutageScenario {
   uint64_t began_us_ = kNotYet;
   size_t partitions_ = 1;
   uint64_t split_us_ = 0;
-  std::set<NodeNumber> sick_;
-  bool has_lost_core_ = false;
   uint64_t slow_us_ = 0;          // a reply that takes longer is slow
   Latencies before_;              // in the healthy cluster
   Latencies after_;               // in the core, once the cluster has had time to recover

@@ -1,8 +1,13 @@
 // What clients see of the split: docs/internals/rebalancing.md, "The split".
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
+#include "cluster/topology/healing.h"
+#include "cluster/topology/planner.h"
+#include "cluster/topology/split_changes.h"
+#include "sim/cluster_looks.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::split_test {
@@ -173,6 +178,106 @@ TEST_CASE("split: the sealed data survives a power cut of all replicas", "[sim][
   for (const Role node : {kSequencer, kReplica1, kReplica2}) f.cluster.start(node);
   f.cluster.await_split();
   CHECK(f.client.ask("MGET b x y") == "1 1 1");
+}
+
+// Two nodes to which the moves after the split would give a majority of one partition.
+struct NodePair : Fixture {
+  NodePair() {
+    client.expect("CLUSTER REBALANCE RESUME", "OK");
+    cluster.run(5'000);
+    topology::ClusterMap divided = map();
+    topology::divide_partition(divided);
+    for (const topology::PlaceStep& move : topology::make_plan(divided).moves) {
+      // The pair excludes the Raft leader, and leaves the present replicas a healthy majority.
+      pair = move.replicas;
+      std::erase(pair, cluster.world().machine(kCoordinator).member()->number());
+      const auto is_replica = [&](NodeNumber node) {
+        return topology::contains(map().partitions.front().replicas, node);
+      };
+      std::ranges::stable_sort(pair, {}, is_replica);
+      pair.resize(2);
+      if (!is_replica(pair.front())) return;
+    }
+    FAIL("the plan moves no replica to a spare");
+  }
+
+  [[nodiscard]] const topology::ClusterMap& map() { return *newest_map(cluster.world()); }
+
+  void delay_by(uint64_t us) {
+    World& world = cluster.world();
+    LinkQuality quality = world.options().link;
+    quality.latency_us += us;
+    for (const NodeNumber node : pair) {
+      const HostId host = machine_of(world, node)->host();
+      for (size_t other = 0; other < kRoles; ++other) {
+        world.network().set_quality(host, world.machine(other).host(), quality);
+      }
+    }
+  }
+
+  // Kills both nodes, and restarts them once they are marked as down.
+  void flap() {
+    const auto await = [this](topology::MemberState state) {
+      cluster.run_until("a new state", [&] {
+        return std::ranges::all_of(pair,
+                                   [&](auto node) { return map().find(node)->state == state; });
+      });
+    };
+    Roles roles;
+    for (const NodeNumber node : pair) {
+      roles.push_back(static_cast<Role>(machine_of(cluster.world(), node)->index()));
+    }
+    cluster.kill(roles);
+    await(topology::MemberState::down);
+    for (const Role role : roles) cluster.start(role);
+    await(topology::MemberState::up);
+  }
+
+  // Returns the most replicas that the pair has, or is about to get, of any one partition.
+  [[nodiscard]] size_t most_replicas() {
+    size_t most = 0;
+    for (const topology::Partition& partition : map().partitions) {
+      size_t count = 0;
+      for (const NodeNumber node : pair) {
+        count += topology::contains(partition.settled(), node) ? 1 : 0;
+      }
+      most = std::max(most, count);
+    }
+    return most;
+  }
+
+  [[nodiscard]] bool has_rebalanced() {
+    return holds_replicas(map(), pair.front()) && plan_left(cluster.world()).empty();
+  }
+
+  std::vector<NodeNumber> pair;  // the first is a spare
+};
+
+TEST_CASE("split: sick nodes that are not degraded yet get no majority", "[sim][stories]") {
+  const bool is_flapping = GENERATE(false, true);
+  tell("split: its moves don't wait for the nodes' health", [is_flapping] {
+    NodePair f;
+    if (is_flapping) {
+      f.flap();
+    } else {
+      f.delay_by(100'000);
+    }
+    f.split();
+    for (int i = 0; is_flapping && i < 6; ++i) {
+      f.cluster.run(2'000);
+      f.flap();
+    }
+    f.cluster.run_until("rebalancing", [&] { return f.has_rebalanced(); });
+    return f.most_replicas() == 1;
+  });
+}
+
+TEST_CASE("split: healthy nodes get their replicas after a few seconds", "[sim][stories]") {
+  NodePair f;
+  f.split();
+  f.cluster.run(6'000);
+  CHECK(f.has_rebalanced());
+  CHECK(f.most_replicas() == 2);
 }
 
 }  // namespace
