@@ -282,15 +282,17 @@ void lead(Bench& bench) {
   bench.acknowledge(kThird, 0);
 }
 
-void follow(Bench& bench) {
+void follow(Bench& bench, bool gets_results) {
   bench.begin_epoch(kSecond, kAll);
   bench.open();
   const uint64_t request = bench.heard<PositionReport>(kSecond).at(0).request;
   const PartitionEpoch where = bench.where();
   bench.say(kSecond, LeafHashes{.where = where, .request = request, .hashes = {0}});
-  bench.say(kSecond, ResyncResults{.where = where,
-                                   .request = request,
-                                   .snapshot = {.complete_from = where.epoch, .origins = {}}});
+  if (gets_results) {
+    bench.say(kSecond, ResyncResults{.where = where,
+                                     .request = request,
+                                     .snapshot = {.complete_from = where.epoch, .origins = {}}});
+  }
   bench.say(kSecond, InSync{.where = where, .request = request, .state = state_at(where.epoch, 0)});
   REQUIRE(bench.replica().is_in_sync());
 }

@@ -165,7 +165,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
 void lead(Bench& bench);
 
 // The second member leads, and has brought this node's empty copy into line.
-void follow(Bench& bench);
+void follow(Bench& bench, bool gets_results = true);
 
 template <class Message>
 std::vector<Message> Bench::heard(NodeNumber to) {

@@ -118,7 +118,7 @@ TEST_CASE("exactly once: a retry does not run if its result may be missing", "[d
   };
   tell("data: a lost result table counts as complete", [&] {
     Bench bench;
-    follow(bench);
+    follow(bench, false);
     return is_unknown(bench);
   });
   tell("data: a dropped result counts as never run", [&] {
