@@ -30,7 +30,7 @@ enum class Awaited : uint8_t {
   written = 1,  // a killed process loses nothing, a power cut may take the log's end
   synced = 2,   // nothing that was answered can be lost
   // Not ordered with the others: the start is not fsynced yet, but no change has bypassed the log,
-  // in this run or the previous one. Release 0.1.0 reads it as `nothing`.
+  // in this run or the previous one.
   starting = 3,
 };
 

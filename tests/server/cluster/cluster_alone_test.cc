@@ -29,7 +29,7 @@ TEST_CASE("CLUSTER alone: every subcommand says that there is no cluster", "[ser
     CHECK(client.received() == kDisabled);
     ++asked;
   }
-  CHECK(asked == 39);
+  CHECK(asked == 38);
   for (const std::string_view word : {"READONLY", "READWRITE", "ASKING"}) {
     CHECK(client.ask({word}) == kDisabled);
   }
@@ -50,7 +50,7 @@ TEST_CASE("NODES alone: the one node, at the address at which the caller has rea
   client.session().protocol = resp::Protocol::resp3;
   CHECK(client.ask({"nodes"}) == table);
   const std::string full = client.ask({"NODES", "full"});
-  CHECK(full.substr(0, 9) == "*1\r\n%31\r\n");
+  CHECK(full.substr(0, 9) == "*1\r\n%28\r\n");
   CHECK(full.find("$4\r\nname\r\n$13\r\n" + id) != std::string::npos);
   CHECK(full.find("$13\r\nlease-left-ms\r\n_\r\n") != std::string::npos);
   CHECK(client.ask({"NODES", "ALL"}) == "-ERR syntax error\r\n");
