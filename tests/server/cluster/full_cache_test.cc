@@ -35,6 +35,13 @@ class Cache : public ThreeMembers {
     return machine(index).node().storage().used_memory();
   }
 
+  void set_latency_from(size_t index, uint64_t us) {
+    for (const size_t other : {0, 1, 2}) {
+      world.network().set_quality(world.node(index).host(), world.node(other).host(),
+                                  {.latency_us = us});
+    }
+  }
+
   // Sets `maxmemory` so that this many more bytes fit.
   uint64_t leave_room(uint64_t bytes) {
     run(20);
@@ -119,18 +126,14 @@ TEST_CASE("full cache: a returning node frees one partition before it fills anot
     cache.add_hash(std::to_string(number), 150);
     ++added;
   }
-  // The change that frees the large key comes over a slow link, so the new keys arrive first.
-  sim::SimNetwork& network = cache.world.network();
-  const sim::HostId from = cache.world.node(1).host();
-  const sim::HostId to = cache.world.node(2).host();
-  sim::LinkQuality slow = network.quality(from, to);
-  slow.latency_us += 200'000;
-  network.set_quality(from, to, slow);
+  // The change that frees the large key is delayed on every route, so the new keys arrive first.
+  cache.set_latency_from(1, 200'000);
   static_cast<void>(cache.begin_life(2));
   cache.machine(2).node().shared_data()->replication().set_memory_limits(
       {.staging = kStagingBytes});
   const PeakMemory peak(cache.machine(2).node().storage());
   REQUIRE(cache.ask(0, {"WAITCONVERGED", "0"}) == ":1\r\n");
+  cache.set_latency_from(1, 100);
   REQUIRE(cache.run_until([&] { return cache.is_settled(); }));
   CHECK(peak.bytes > limit + kStagingBytes);
   CHECK(peak.bytes < limit + 1'000'000);

@@ -229,6 +229,7 @@ struct NodePair : Fixture {
     }
     cluster.kill(roles);
     await(topology::MemberState::down);
+    cluster.run(500);  // the health judge sees only states that last for a probe round
     for (const Role role : roles) cluster.start(role);
     await(topology::MemberState::up);
   }
@@ -263,6 +264,7 @@ TEST_CASE("split: sick nodes that are not degraded yet get no majority", "[sim][
       f.delay_by(100'000);
     }
     f.split();
+    // Six restarts mark a node as flapping.
     for (int i = 0; is_flapping && i < 6; ++i) {
       f.cluster.run(2'000);
       f.flap();
