@@ -34,8 +34,18 @@ DiskLevel majority_disk_level(std::span<const NodeNumber> replicas,
 }  // namespace
 
 void ReplicaDisks::announce(DiskLevel own) {
-  if (std::exchange(own_, own) != own || own != DiskLevel::has_room) {
-    const NodeNumber self = runtime_.cluster()->number();
+  const NodeNumber self = runtime_.cluster()->number();
+  const bool has_changed = std::exchange(own_, own) != own;
+  const topology::Member* const listed = runtime_.cluster()->map().find(self);
+  if (own != DiskLevel::has_room && listed != nullptr) {
+    reports_[self] = {.level = own,
+                      .until_ns = runtime_.env().clock.monotonic_ns() + kDiskReportLifeNs,
+                      .boot = listed->boot};
+  }
+  // A peer may miss the news of room. So that is repeated until the last report has lapsed.
+  const bool repeats =
+      reports_.contains(self) && !QUORIS_PLANTED("disk space: room is announced only once");
+  if (has_changed || repeats || own != DiskLevel::has_room) {
     const member::Notification report{.kind = member::Notification::Kind::disk_level,
                                       .subject = std::to_string(raw(self)),
                                       .text = std::to_string(static_cast<int>(own))};

@@ -65,6 +65,27 @@ TEST_CASE("files: replicas whose disks filled up while they were stopped start a
   });
 }
 
+TEST_CASE("files: a node that was cut off learns that its peers' disks have room again",
+          "[sim][stories]") {
+  tell("disk space: room is announced only once", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const auto write = [&client] { return client.ask("CONSISTENCY ANY SET x 1"); };
+    for (const Role node : kReplicas) {
+      SimDisk& disk = cluster.world().machine(node).disk();
+      disk.set_capacity(disk.bytes_used() + 10'000);
+    }
+    cluster.run(2'000);
+    REQUIRE_THAT(write(), Catch::Contains("MISCONF"));
+    cluster.with_network_partition({kCoordinator}, [&] {
+      for (const Role node : kReplicas) cluster.world().machine(node).disk().heal();
+      cluster.run(4'000);
+    });
+    cluster.run(3'000);
+    return write() == "OK";
+  });
+}
+
 TEST_CASE("files: a log that is cut between two frames does not count", "[sim][stories]") {
   tell("files: a shortened log counts as complete", [] {
     Outage outage;
