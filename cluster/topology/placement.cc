@@ -173,7 +173,7 @@ void Placement::balance_loads() {
   exchange.cost = [this, &keeps_racks](size_t from, size_t to,
                                        uint32_t partition) -> std::optional<uint64_t> {
     if (!nodes_[to].receives() || !holds(partition, from) || holds(partition, to) ||
-        is_fixed(partition) || degrades(partition, from, to)) {
+        is_fixed(partition) || strains(partition, from, to)) {
       return std::nullopt;
     }
     const int gained = spread_gain(partition, from, to);
@@ -186,6 +186,11 @@ void Placement::balance_loads() {
   };
   exchange.may_go_on = [this] { return !is_full(); };
   if (balance(loads, exchange) || !has_domains_ || is_full()) return;
+  // The imbalance may end with the mark, so it is not worth a rack.
+  if (std::ranges::any_of(nodes_, &Node::is_degraded) &&
+      !QUORIS_PLANTED("topology: a degraded node costs a partition a rack")) {
+    return;
+  }
   keeps_racks = false;
   loads = loads_;
   balance(loads, exchange);
@@ -264,6 +269,15 @@ bool Placement::degrades(size_t partition, size_t from, size_t to) const {
   const auto degraded = std::ranges::count_if(
       holders_[partition], [this](size_t node) { return nodes_[node].is_degraded; });
   return degraded + 1 > copies_ / 2 && !QUORIS_PLANTED("topology: degraded nodes get a majority");
+}
+
+bool Placement::strains(size_t partition, size_t from, size_t to) const {
+  if (nodes_[from].is_degraded && !nodes_[to].is_degraded) return false;
+  const auto staying = std::ranges::count_if(
+      holders_[partition], [&](size_t node) { return node != from && nodes_[node].is_degraded; });
+  const auto degraded = staying + (nodes_[to].is_degraded ? 1 : 0);
+  return degraded > 0 && copies_ - degraded <= copies_ / 2 + 1 &&
+         !QUORIS_PLANTED("topology: balancing pairs nodes with a degraded one");
 }
 
 bool Placement::is_fixed(size_t partition) const {

@@ -17,6 +17,7 @@
 // to change but can't (blocked). Members that are down keep what they hold and their share, but get
 // nothing. So do closed members (closed_members.h).
 // Degraded nodes get a majority of a partition only if no other node can take a missing replica.
+// While a node is degraded, step 3 gives up no rack, and makes no move that strains() a partition.
 // A pinned partition (pins.h) goes to its nodes first, and stays there.
 // Pure.
 #pragma once
@@ -123,6 +124,10 @@ class Placement {
 
   // Degraded nodes would gain a replica and have the majority. `from` may be kNone.
   [[nodiscard]] bool degrades(size_t partition, size_t from, size_t to) const;
+
+  // After the move, degraded replicas would make each quorum need all the others. One of those may
+  // be sick without a mark. A move from a degraded node to an unmarked one never strains.
+  [[nodiscard]] bool strains(size_t partition, size_t from, size_t to) const;
 
   // How close `node` is to the partition's holders other than `without`, which may be kNone.
   [[nodiscard]] int crowding(size_t partition, size_t node, size_t without) const;

@@ -271,7 +271,7 @@ std::optional<HealthJudge::Slowness> HealthJudge::slowness_of(NodeNumber member)
   return found == records_.end() ? std::nullopt : found->second.slowness;
 }
 
-// The planner keeps majorities off degraded members, but a verdict takes time. So a member counts
+// The planner avoids degraded members, but a verdict takes time. So a member counts
 // as healthy only after it has gone without a symptom for that time since the split.
 bool HealthJudge::delays_rebalancing(const ClusterMap& map) const {
   const uint64_t split_for_us = now_us_ - unsplit_us_;
@@ -294,6 +294,8 @@ bool HealthJudge::delays_rebalancing(const ClusterMap& map) const {
   for (const auto& [member, record] : records_) {
     if (topology::is_degraded(map, member)) {
       ++degraded;
+    } else if (record.evidence_us > 0 && !QUORIS_PLANTED("split: its moves overtake a verdict")) {
+      return true;  // even one mark changes the plan
     } else if (std::min(record.well_us, split_for_us) < confirm_us) {
       ++unproven;
     }

@@ -256,9 +256,9 @@ TEST_CASE("healer: the record of forgotten members has a limit, and fits", "[con
 
 TEST_CASE("healer: neither balance nor healing gives degraded nodes a majority", "[control]") {
   fails_with("topology: degraded nodes get a majority");
-  Healing cluster("aaa", 16);
+  Healing cluster("aaaa", 16);
+  cluster.add();
   for (const NodeNumber slow : nodes({4, 5})) {
-    cluster.add();
     cluster.must(mark_degraded(slow, topology::Degradation::slow));
   }
   cluster.run(5);
@@ -268,6 +268,19 @@ TEST_CASE("healer: neither balance nor healing gives degraded nodes a majority",
   for (const topology::Partition& partition : cluster.map.partitions) {
     CHECK(partition.replicas.at(1) == node(2));
   }
+}
+
+TEST_CASE("healer: an imbalance beside a degraded node costs no rack", "[control]") {
+  fails_with("topology: a degraded node costs a partition a rack");
+  Healing cluster("abc", 64);
+  cluster.must(mark_degraded(node(3), topology::Degradation::slow));
+  cluster.add();
+  cluster.run(5);
+  // Only node 3 could give up a replica, and it is alone in its rack.
+  CHECK_FALSE(cluster.holds(4));
+  cluster.must(mark_degraded(node(3), topology::Degradation::none));
+  cluster.run(5);
+  CHECK(cluster.holds(4));
 }
 
 }  // namespace quoris::control::healer_test

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/split_changes.h"
@@ -203,11 +204,11 @@ struct NodePair : Fixture {
 
   [[nodiscard]] const topology::ClusterMap& map() { return *newest_map(cluster.world()); }
 
-  void delay_by(uint64_t us) {
+  void delay_by(uint64_t us, const std::vector<NodeNumber>& nodes) {
     World& world = cluster.world();
     LinkQuality quality = world.options().link;
     quality.latency_us += us;
-    for (const NodeNumber node : pair) {
+    for (const NodeNumber node : nodes) {
       const HostId host = machine_of(world, node)->host();
       for (size_t other = 0; other < kRoles; ++other) {
         world.network().set_quality(host, world.machine(other).host(), quality);
@@ -247,9 +248,7 @@ struct NodePair : Fixture {
     return most;
   }
 
-  [[nodiscard]] bool has_rebalanced() {
-    return holds_replicas(map(), pair.front()) && plan_left(cluster.world()).empty();
-  }
+  [[nodiscard]] bool has_rebalanced() { return plan_left(cluster.world()).empty(); }
 
   std::vector<NodeNumber> pair;  // the first is a spare
 };
@@ -261,7 +260,7 @@ TEST_CASE("split: sick nodes that are not degraded yet get no majority", "[sim][
     if (is_flapping) {
       f.flap();
     } else {
-      f.delay_by(100'000);
+      f.delay_by(100'000, f.pair);
     }
     f.split();
     // Six restarts mark a node as flapping.
@@ -270,7 +269,30 @@ TEST_CASE("split: sick nodes that are not degraded yet get no majority", "[sim][
       f.flap();
     }
     f.cluster.run_until("rebalancing", [&] { return f.has_rebalanced(); });
-    return f.most_replicas() == 1;
+    return f.most_replicas() <= 1;
+  });
+}
+
+// The other node of the pair stands for one whose packet loss is too mild for a mark.
+TEST_CASE("split: no node is paired with a degraded one until that recovers", "[sim][stories]") {
+  const size_t sick = GENERATE(0U, 1U);
+  const char* const bug = GENERATE(as<const char*>(), "split: its moves overtake a verdict",
+                                   "topology: balancing pairs nodes with a degraded one");
+  tell(bug, [sick] {
+    NodePair f;
+    const auto is_degraded = [&] { return topology::is_degraded(f.map(), f.pair[sick]); };
+    const auto first = f.map().partitions.front().replicas;
+    f.delay_by(100'000, {f.pair[sick]});
+    f.split();
+    f.cluster.run_until("the mark", is_degraded);
+    f.cluster.run_until("rebalancing", [&] { return f.has_rebalanced(); });
+    if (f.most_replicas() > 1) return false;
+    CHECK(std::ranges::any_of(f.map().partitions,
+                              [&first](const auto& one) { return one.replicas != first; }));
+    f.delay_by(0, {f.pair[sick]});
+    f.cluster.run(10'000);
+    f.cluster.run_until("recovery", [&] { return !is_degraded() && f.has_rebalanced(); });
+    return holds_replicas(f.map(), f.pair.front());
   });
 }
 
