@@ -2,7 +2,7 @@
 //
 // A member without room notifies all others at once, because gossip is slower than a fast writer,
 // and repeats that every second. A report lapses, so a lost notification does no lasting harm.
-// Nothing is sent or computed while all disks have room.
+// Nothing is sent or computed once all disks have had room for the life of a report.
 #pragma once
 
 #include <cstdint>
