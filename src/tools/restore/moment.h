@@ -9,8 +9,8 @@
 namespace quoris::tools::restore {
 
 inline constexpr std::string_view kTimeForms =
-    "a time with a zone ('2026-03-01 13:30:05 +01:00', '12:30 UTC'), an age ('10 minutes ago') or "
-    "Unix seconds";
+    "a valid time with a zone, written as '2026-03-01 13:30:05 +01:00' or '12:30 UTC', an age "
+    "('10 minutes ago') or Unix seconds";
 
 // Returns milliseconds since 1970. Takes a Unix time, an age, or a time with a zone, in the forms
 // that docs/backup.md lists. Without a date, the day is today in that zone.
