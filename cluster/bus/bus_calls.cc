@@ -71,7 +71,8 @@ void Bus::call_companions(Peer& peer) {
 }
 
 // A seed gives way to a call to the same node. Of two such calls, each side may keep another one,
-// and both then end.
+// and both then end. A vacant seed gives way only to a member: its call ends before any link is
+// replaced, and only that call keeps an empty node at the address from creating a cluster.
 void Bus::call(Seed& seed) {
   if (seed.connection != nullptr || env_.clock.monotonic_ns() < seed.backoff.next_ns) return;
   const Peer* peer = seed.peer ? find_peer(*seed.peer) : nullptr;
@@ -81,6 +82,10 @@ void Bus::call(Seed& seed) {
     const ConnectionPtr& control = each->link(LinkKind::control).out;
     if (control == nullptr || control->target().address != seed.address ||
         QUORIS_PLANTED("bus: a member is also called as a seed")) {
+      continue;
+    }
+    if (seed.is_vacant && !each->member &&
+        !QUORIS_PLANTED("loss: a link to an empty seed ends the calls that stop it")) {
       continue;
     }
     if (control->is_open() && !seed.is_vacant) seed.peer = id;

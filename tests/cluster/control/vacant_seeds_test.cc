@@ -57,6 +57,30 @@ TEST_CASE("vacant seeds: forgotten seeds that return empty create no cluster", "
   CHECK_FALSE(cluster.world.node(2).has_logged(bus::kNobodysIdentity));
 }
 
+TEST_CASE("vacant seeds: a member without a leader still keeps them from creating a cluster",
+          "[control]") {
+  fails_with("loss: a link to an empty seed ends the calls that stop it");
+  const bool restarts = GENERATE(false, true);
+  CAPTURE(restarts);
+  ForgottenSeeds cluster;
+  for (const size_t lost : {3, 4}) cluster.world.node(lost).kill();
+  if (restarts) {
+    cluster.world.node(2).kill();
+    REQUIRE(cluster.world.node(2).start());
+  }
+  cluster.world.advance_ms(6'000);
+  for (const size_t seed : {0, 1}) {
+    cluster.world.node(seed).lines.clear();
+    cluster.world.node(seed).wipe();
+    REQUIRE(cluster.world.node(seed).start());
+  }
+  cluster.world.advance_ms(30'000);
+  for (const size_t seed : {0, 1}) {
+    CHECK_FALSE(cluster.world.node(seed).has_logged("created the new cluster"));
+  }
+  CHECK(cluster.world.node(0).has_logged("belongs to an existing cluster"));
+}
+
 TEST_CASE("vacant seeds: a member's other name is called again only after it has gone",
           "[control]") {
   topology::ClusterMap map = ForgottenSeeds().map();
