@@ -158,6 +158,8 @@ class Rendered(unittest.TestCase):
             before, after = self.objects(values, older), self.objects(values)
             self.assertEqual(self.objects(values, reusing), after)
             for key, part in before.items():
+                if key[0] == "Job":  # it is immutable, so each image gets a job of another name
+                    continue
                 for field in ("selector", "serviceName", "volumeClaimTemplates", "resources",
                               "storageClassName", "podManagementPolicy"):
                     self.assertEqual(after[key].get("spec", {}).get(field),

@@ -27,6 +27,8 @@ DOWN_S = 2.0 + FAILOVER_S
 RETURN_S = 5.0
 JOIN_S = 5.0
 LEAVE_S = 10.0
+SPLIT_PAUSE_S = 4.0  # from the split of a cluster with keys until its first moves
+ROLL_CALL_S = 30.0  # a node that may have lost writes waits for a missing voter before it votes
 TAKES_OWED_S = 5.0  # from a start until each node knows that all others know of writes at ANY
 CUT_OFF_S = 3.0
 KNOWN_S = 5.0  # from a start until each node knows what programs the others run
@@ -368,6 +370,8 @@ class Cluster:
 
     def wait_settled(self, promised_s=JOIN_S):
         """Nothing moves, and no primary is about to change."""
+        if len(self.nodes) > 3:  # a fourth node may cause a split
+            promised_s += SPLIT_PAUSE_S
         self.wait(lambda: all((node.ask("CLUSTER", "PLAN") or {}).get("state") == "settled"
                               for node in self.up), "nothing moves", promised_s)
 

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import tempfile
 
-from support.cluster import JOIN_S, ClusterTest
+from support.cluster import JOIN_S, ROLL_CALL_S, ClusterTest
 from support.datasets.contents import contents
 from support.datasets.stored_data import unpack
 from support.harness import QUORIS, start_quoris
@@ -144,7 +144,7 @@ class Upgrade(ClusterTest):
         for node in cluster.nodes[:2]:
             node.begin()
         # Nothing changes before all are there.
-        cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", JOIN_S * 2)
+        cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", ROLL_CALL_S + JOIN_S)
         for node in cluster.nodes[:2]:
             self.check_same(node, found[node.name])
         cluster.nodes[2].begin()
@@ -164,7 +164,7 @@ class Upgrade(ClusterTest):
         cluster, found = self.members()
         for node in cluster.nodes[:2]:
             node.begin()
-        cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", JOIN_S * 2)
+        cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", ROLL_CALL_S + JOIN_S)
         cluster.nodes[0].call("CLUSTER", "REMOVE", "n3", "FORCE")
         cluster.wait(lambda: all("now serves all" in node.output() for node in cluster.up),
                      "all keys are handed over", HANDED_OVER_S + JOIN_S)
