@@ -1,4 +1,4 @@
-"""Release 0.5.0 stored data beyond memory-limit. That data survives a rolling upgrade."""
+"""Data beyond memory-limit survives a rolling upgrade that lowers the limit."""
 
 from support.cluster import JOIN_S, KNOWN_S, ClusterTest
 from support.harness import QUORIS
@@ -8,10 +8,10 @@ VALUE_BYTES = 900_000
 KEYS = 60  # of which 48 MB have room for 25
 
 
-class From050(ClusterTest):
+class LoweredLimit(ClusterTest):
     def test_data_above_the_limit_loads_replicates_and_can_be_deleted(self):
-        cluster = start_release(self.cluster(0, "--memory-limit", "48mb", "--partitions", "1"),
-                                older_release("0.5.0"), 3)
+        cluster = start_release(self.cluster(0, "--memory-limit", "256mb", "--partitions", "1"),
+                                older_release(), 3)
         primary, first, second = cluster.primary_first()
 
         def write(keys):
@@ -20,7 +20,7 @@ class From050(ClusterTest):
 
         def start_upgraded(node):
             node.binary = QUORIS
-            node.begin()
+            node.begin("--memory-limit", "48mb")
             cluster.wait_agreed(3)
             cluster.wait_settled(2 * JOIN_S)
             cluster.wait(lambda: int(node.info("memory")["used_memory"]) > KEYS * VALUE_BYTES,

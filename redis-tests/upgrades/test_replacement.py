@@ -7,7 +7,7 @@ from support.releases import older_release, start_release
 KEYS = [f"key:{number}" for number in range(40)]
 
 
-class From050(ClusterTest):
+class FromPreviousRelease(ClusterTest):
     def setUp(self):
         super().setUp()
         self.steps = []
@@ -43,7 +43,7 @@ class From050(ClusterTest):
 
     def half_upgraded(self, *arguments):
         """Returns a cluster of three nodes, the last of which is upgraded."""
-        cluster = start_release(self.cluster(0, *arguments), older_release("0.5.0"), 3)
+        cluster = start_release(self.cluster(0, *arguments), older_release(), 3)
         self.write_and_check(cluster, "created")
         self.upgrade(cluster, cluster.nodes[-1])
         return cluster
