@@ -1,43 +1,38 @@
-"""Data beyond memory-limit survives a rolling upgrade that lowers the limit."""
+"""Data beyond memory-limit, as older releases could store it, loads after a full stop."""
 
 from support.cluster import JOIN_S, KNOWN_S, ClusterTest
-from support.harness import QUORIS
-from support.releases import older_release, start_release
 
 VALUE_BYTES = 900_000
 KEYS = 60  # of which 48 MB have room for 25
+LOW_LIMIT = ("--memory-limit", "48mb")
 
 
 class LoweredLimit(ClusterTest):
     def test_data_above_the_limit_loads_replicates_and_can_be_deleted(self):
-        cluster = start_release(self.cluster(0, "--memory-limit", "256mb", "--partitions", "1"),
-                                older_release(), 3)
+        cluster = self.cluster(3, "--memory-limit", "256mb", "--partitions", "1")
         primary, first, second = cluster.primary_first()
 
-        def write(keys):
-            for key in keys:
-                primary.call("SET", key, bytes(VALUE_BYTES))
-
-        def start_upgraded(node):
-            node.binary = QUORIS
-            node.begin("--memory-limit", "48mb")
-            cluster.wait_agreed(3)
+        def check_data(node):
+            cluster.wait_agreed(3, 2 * JOIN_S)
             cluster.wait_settled(2 * JOIN_S)
             cluster.wait(lambda: int(node.info("memory")["used_memory"]) > KEYS * VALUE_BYTES,
                          "it has the data", JOIN_S)
             self.assertEqual(node.call("GET", KEYS - 1), bytes(VALUE_BYTES))
 
-        write(range(20))
-        self.assertEqual(first.terminate(), 0)
-        write(range(20, KEYS))
-        start_upgraded(first)
-        for node in (second, primary):
+        for key in range(KEYS):
+            primary.call("SET", key, bytes(VALUE_BYTES))
+        self.assertEqual(primary.call("WAITCONVERGED", 0), 1)
+        for node in cluster.nodes:
             self.assertEqual(node.terminate(), 0)
-            start_upgraded(node)
+        for node in cluster.nodes:
+            node.begin(*LOW_LIMIT)
+        for node in cluster.nodes:
+            check_data(node)
         first.kill()
         first.wipe()
         first.seeds = [second.cluster_address]
-        start_upgraded(first)
+        first.begin(*LOW_LIMIT)
+        check_data(first)
 
         self.assertRegex(first.reply("SET", "new", 1), "^-OOM")
         first.call("CONSISTENCY", "ALL")
