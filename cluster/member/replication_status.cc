@@ -1,4 +1,6 @@
 // The part of Replication that reports replica status and controls anti-entropy.
+#include <algorithm>
+
 #include "base/units.h"
 #include "cluster/control/control.h"
 #include "cluster/data/replicator.h"
@@ -40,8 +42,16 @@ std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber
   return replicator_->partition(partition).leadership().progress().lag_of(node);
 }
 
+// A node that was cut off can be in sync before it has heard the leader, and still refuses clients.
+// The leader marks it up only after that.
 bool Replication::are_all_replicas_available(PartitionIndex partition) const {
-  return replicator_->partition(partition).leadership().progress().are_all_replicas_available();
+  const data::Partition& led = replicator_->partition(partition);
+  const auto is_down = [this](NodeNumber node) {
+    const topology::Member* const member = parts_.member.map().find(node);
+    return member != nullptr && member->state == topology::MemberState::down;
+  };
+  return led.leadership().progress().are_all_replicas_available() &&
+         std::ranges::none_of(led.entry().replicas, is_down);
 }
 
 size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us) const {
