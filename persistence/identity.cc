@@ -13,6 +13,7 @@ namespace quoris::persistence {
 namespace {
 
 constexpr std::string_view kIdentityKind = "identity";
+constexpr std::string_view kValueFormat = "value-format";
 constexpr std::string_view kNodeId = "node-id";
 constexpr std::string_view kHashSecret = "hash-secret";
 constexpr std::string_view kBootId = "boot-id";
@@ -48,7 +49,9 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   const Result<Record> record = read_record(disk, path, kIdentityKind);
   if (!record) return record.error();
   Identity identity;
-  identity.format = static_cast<store::DataFormat>(record->format);
+  uint64_t format = record->format;
+  static_cast<void>(record->get(kValueFormat, format));  // missing before format 14
+  identity.format = static_cast<store::DataFormat>(std::min(format, record->format));
   const std::string* node_id = record->find(kNodeId);
   const std::string* boot_id = record->find(kBootId);
   if (node_id == nullptr || !is_node_id(*node_id) || boot_id == nullptr ||
@@ -74,7 +77,8 @@ bool is_same_boot(const Identity& identity, Disk& disk) {
 
 Status write_identity(Disk& disk, const std::string& directory, const Identity& identity) {
   Record record;
-  record.format = raw(identity.format);
+  record.format = raw(std::max(identity.format, store::DataFormat::durable_log));
+  record.add(kValueFormat, uint64_t{raw(identity.format)});
   record.add(kNodeId, identity.node_id);
   record.add(kHashSecret, identity.secret.seed);
   record.add(kBootId, identity.boot_id);

@@ -34,8 +34,8 @@ enum class Awaited : uint8_t {
   starting = 3,
 };
 
-// `format`: what log and snapshots may hold. A release that doesn't know it says so at the start,
-// for the identity's file carries it.
+// `format` is the newest one that the stored values have needed. The file's first line names it or
+// DataFormat::durable_log, whichever is newer, so that an older release refuses the directory.
 struct Identity {
   store::DataFormat format = store::DataFormat::first;
   std::string node_id;  // 40 hexadecimal digits

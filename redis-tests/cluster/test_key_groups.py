@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from support.cluster import FORM_S, JOIN_S, LEAVE_S, steady_port
 from support.datasets.contents import contents
-from support.datasets.stored_data import save, unpack
+from support.datasets.stored_data import save, unpack, value_format
 from support.fixtures.tools import ToolTest, call, url
 from support.following import PATIENCE_S, catch_up, follow
 from support.harness import start_quoris
@@ -31,11 +31,6 @@ def fill(node):
 def state(node):
     with node.client() as client:
         return contents(client, (0,))
-
-
-def data_format(node):
-    with open(os.path.join(node.data, "quoris.identity"), encoding="ascii") as identity:
-        return int(identity.readline().split()[-1])
 
 
 def replace_map(directory, source):
@@ -80,8 +75,8 @@ class Setting(GroupsTest):
         first.call("CONFIG", "SET", "key-groups", OTHER_GROUPS)
         second.call("CONFIG", "SET", "key-groups", GROUPS)
         self.assertEqual(second.ask("EXPLAIN", "job:7:id")["group"], "job:7:")
-        cluster.wait(lambda: all(data_format(node) == 13 for node in cluster.nodes),
-                     "older releases are locked out before the split", JOIN_S)
+        cluster.wait(lambda: all(value_format(node) == 13 for node in cluster.nodes),
+                     "the format is raised before the split", JOIN_S)
         self.split(cluster)
         for node in cluster.nodes:
             self.check_grouped(node)
@@ -126,22 +121,22 @@ class Setting(GroupsTest):
         self.addCleanup(alone.stop)
         fill(alone)
         alone.stop()
-        self.assertLess(data_format(first), 13)
+        self.assertLess(value_format(first), 13)
         first.begin()
         cluster.wait(lambda: first.ask("DBSIZE"), "it serves", FORM_S)
         cluster.start(1)
         for node in cluster.nodes:
             self.check_grouped(node)
             self.check_keys(cluster, node)
-            self.assertEqual(data_format(node), 13)
+            self.assertEqual(value_format(node), 13)
 
     def test_groups_raise_the_format_without_a_log(self):
         node = self.cluster(1, "--appendonly", "no").nodes[0]
-        self.assertLess(data_format(node), 13)
+        self.assertLess(value_format(node), 13)
         node.call("CONFIG", "SET", "key-groups", GROUPS)
         node.call("PING")  # the turn of the change has ended
         node.kill()
-        self.assertEqual(data_format(node), 13)
+        self.assertEqual(value_format(node), 13)
 
     def test_slips_in_a_configuration_file_are_refused(self):
         node = self.cluster(1).add()

@@ -9,7 +9,7 @@ import unittest
 from support.cluster import DOWN_S, JOIN_S, Cluster, ClusterTest
 from support.compare import Pair, compare
 from support.datasets.contents import contents
-from support.datasets.stored_data import fill_with_types
+from support.datasets.stored_data import fill_with_types, value_format
 from support.fixtures.moving import check_same
 from support.fixtures.replicaof import MovingTest, info_of
 from support.fixtures.restoring import Restoring
@@ -54,11 +54,6 @@ def start_cluster(cluster):
             client.call("SELECT", 1)
             cluster.wait(lambda: client.call("DBSIZE") == 0, "it has met all members", JOIN_S)
     return cluster
-
-
-def format_of(node):
-    with open(os.path.join(node.data, "quoris.identity"), encoding="ascii") as file:
-        return int(file.readline().split()[-1])
 
 
 class BesideRedis(unittest.TestCase):
@@ -219,10 +214,10 @@ class Faults(Restoring):
         first, _, third = self.nodes.nodes
         first.call("SET", "a", "1")
         first.call("FLUSHALL")
-        self.assertEqual([format_of(node) for node in self.nodes.nodes], [1, 1, 1])
+        self.assertEqual([value_format(node) for node in self.nodes.nodes], [1, 1, 1])
         fill(first, "old")
         third.call("SAVE")
-        self.assertEqual(format_of(third), 4)
+        self.assertEqual(value_format(third), 4)
         third.kill()
         self.nodes.wait(lambda: self.nodes.all_say(third.name, "DOWN"), "it is down", DOWN_S)
         with first.client() as client:

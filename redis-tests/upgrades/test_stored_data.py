@@ -12,7 +12,8 @@ import unittest
 from support.cluster import JOIN_S, ClusterTest, values_of
 from support.datasets.contents import contents
 from support.datasets.indexes import indexes_of
-from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, state_of_member, unpack
+from support.datasets.stored_data import (BESIDE, USERS_FILE, found_beside, state_of_member, unpack,
+                                          value_format)
 from support.datasets.stream_data import ADDS, IDS
 from support.following import RawFollower
 from support.harness import QUORIS, start_quoris, wait_until
@@ -144,8 +145,7 @@ class StoredData(ClusterTest):
     def test_members_of_format_9_before_their_split(self):
         cluster = self.check_shared("format9-unsplit", range(16))
         node = cluster.nodes[0]
-        with open(os.path.join(node.data, "quoris.identity"), encoding="ascii") as identity:
-            self.assertEqual(identity.readline().split()[-1], "9")
+        self.assertEqual(value_format(node), 9)
         self.assertEqual(node.ask("CLUSTER", "PLAN")["partitions"], 1)
         with node.client() as client:
             wanted = contents(client)

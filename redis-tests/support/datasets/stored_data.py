@@ -77,6 +77,12 @@ def found_beside(client, names=BESIDE):
     return {name: client.call(*BESIDE[name]) for name in names}
 
 
+def value_format(node):
+    """The newest data format that the node's values have needed."""
+    with open(os.path.join(node.data, "quoris.identity"), encoding="ascii") as identity:
+        return int(next(line for line in identity if line.startswith("value-format ")).split()[1])
+
+
 def save(client):
     client.call("BGSAVE")
     wait_until(lambda: saves_nothing(client), "it is saved", 30)
