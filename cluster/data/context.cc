@@ -7,11 +7,12 @@
 namespace quoris::data {
 
 Context::Context(const ReplicatorParts& parts, uint16_t capacity, const Partitions& partitions,
-                 HintDelivery* hint_delivery)
+                 HintDelivery* hint_delivery, LocalReads* local_reads)
     : parts_(parts),
       count_(parts.store.can_split() ? raw(parts.store.partitions()) : capacity),
       result_limits_(ResultTable::Limits::of(parts.waiting_bytes_max, count_)),
       hint_delivery_(hint_delivery),
+      local_reads_(local_reads),
       replica_store_(parts.store, parts.outbox, capacity),
       rounds_(capacity),
       log_progress_(parts.journal, partitions),

@@ -37,6 +37,7 @@ namespace quoris::data {
 using member::ReplicationStats;
 
 class HintDelivery;
+class LocalReads;
 
 // Messages that wait, in arrival order, for a later step of this event loop turn.
 struct Mailbox {
@@ -73,9 +74,9 @@ struct HeldChanges {
 
 class Context {
  public:
-  // The constructor only stores `partitions` and `hint_delivery`, so they may be built later.
+  // The constructor only stores its last three arguments, so they may be built later.
   Context(const ReplicatorParts& parts, uint16_t capacity, const Partitions& partitions,
-          HintDelivery* hint_delivery);
+          HintDelivery* hint_delivery, LocalReads* local_reads);
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
 
@@ -257,6 +258,8 @@ class Context {
 
   [[nodiscard]] HintDelivery& hint_delivery() { return *hint_delivery_; }
 
+  [[nodiscard]] LocalReads& local_reads() { return *local_reads_; }
+
   [[nodiscard]] ReplicaStore& replica_store() { return replica_store_; }
 
   [[nodiscard]] Peers& peers() { return peers_; }
@@ -324,6 +327,7 @@ class Context {
   uint16_t count_;
   ResultTable::Limits result_limits_;
   HintDelivery* hint_delivery_;
+  LocalReads* local_reads_;
   ReplicaStore replica_store_;
   Records records_{parts_.store, parts_.outbox, capacity()};
   Peers peers_{parts_};

@@ -30,7 +30,7 @@ constexpr size_t kAnswersAhead = 4;
 }  // namespace
 
 Replicator::Replicator(const Parts& parts, uint16_t capacity)
-    : context_(parts, capacity, partitions_, &hint_delivery_),
+    : context_(parts, capacity, partitions_, &hint_delivery_, &local_reads_),
       hint_delivery_(
           {.context = context_,
            .store = parts.store,
@@ -348,9 +348,12 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
                                                              : reused_.change_with_results(reader);
       return change != nullptr && on_change(from, std::move(*change));
     }
-    case ordinal_of<RetryableRequest>(): {
+    case ordinal_of<RetryableRequest>():
+    case ordinal_of<IndependentRead>(): {
       Request* const request = reused_.retryable_request(reader);
-      return request != nullptr && on_request(from, std::move(*request));
+      if (request == nullptr) return false;
+      if (request->retry) request->retry->is_independent = ordinal == ordinal_of<IndependentRead>();
+      return on_request(from, std::move(*request));
     }
     case ordinal_of<Answer>(): {
       Answer* const answer = reused_.answer(reader);

@@ -14,6 +14,7 @@
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "routing/blocking/request_permit.h"
+#include "routing/in_place/journal.h"
 #include "routing/inline_scripts.h"
 #include "routing/scatter_plans.h"
 #include "routing/search/search_service.h"
@@ -537,6 +538,18 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
     for (const command::FoundKey& key : *keys) found.keys.emplace_back(words[key.position]);
   }
   return found;
+}
+
+std::span<const std::string_view> Executor::only_keys_read(std::string_view content) {
+  RemoteRequestReader request(content);
+  if (request.kind() != RemoteRequestKind::command || !request.skip_to_commands()) return {};
+  request.words(arguments_);
+  if (!request.is_good() || !request.at_end() || arguments_.empty()) return {};
+  const command::Command* const command = runtime_.commands().find_original_request(arguments_);
+  if (command == nullptr || !command->arity_fits(arguments_.size())) return {};
+  keys_read_.clear();
+  add_declared_keys(*command, arguments_, keys_read_);
+  return keys_read_;
 }
 
 // Returns null for an unknown command, which only a node of another version can have sent.

@@ -50,6 +50,7 @@ class Executor final : public member::Executor {
   [[nodiscard]] std::optional<Key> guess_key(PartitionIndex partition,
                                              std::string_view content) const override;
   [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
+  [[nodiscard]] std::span<const std::string_view> only_keys_read(std::string_view content) override;
 
   [[nodiscard]] DbIndex database_of(std::string_view content) const override {
     return RemoteRequestReader(content).database();
@@ -142,7 +143,8 @@ class Executor final : public member::Executor {
   uint64_t breathed_ns_ = 0;
   ScriptReads script_reads_;  // of the running request, if it asks for them
   std::vector<std::string_view> arguments_;
-  std::vector<DbIndex> databases_;  // the keyspaces of the running batched read
+  std::vector<std::string_view> keys_read_;  // the result of only_keys_read()
+  std::vector<DbIndex> databases_;           // the keyspaces of the running batched read
 };
 
 }  // namespace quoris::server

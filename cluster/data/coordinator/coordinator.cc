@@ -219,6 +219,11 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
     info.floor = lanes_.floor(command.partition);
     info.previous = request.previous == nullptr ? 0 : id_of_result(*request.previous);
     info.first = request.lane->first->id;
+    info.is_independent = command.is_read &&
+                          (request.previous == nullptr ||
+                           QUORIS_PLANTED("reads: a forwarded read passes its own write")) &&
+                          (!is_unsettled(command.partition) ||
+                           QUORIS_PLANTED("reads: a forwarded read passes an uncertain write"));
     if (needs_lookup(request)) {
       // A lost write may rerun unless a later request has completed at QUORUM or above.
       const bool may_redo = !command.is_read && request.id > request.lane->confirmed;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/coordinator/local_reads.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/watcher.h"
 
@@ -104,7 +106,12 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   if (watcher != nullptr && request.retry) [[unlikely]] {
     watcher->on_run(origin, request, count() == run.before ? 0 : count());
   }
-  set_awaited(reply, result_of(run));
+  member::RunResult result = result_of(run);
+  if (result.may_await_less && request.retry && request.retry->is_independent) {
+    const std::span keys = context_.executor().only_keys_read(request.content);
+    if (!keys.empty()) result.awaited = context_.local_reads().awaited_by(index_, keys);
+  }
+  set_awaited(reply, result);
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {

@@ -32,6 +32,7 @@ size_t numbers_before_payload(uint64_t ordinal) {
       return 5;
     case ordinal_of<Request>():
     case ordinal_of<RetryableRequest>():
+    case ordinal_of<IndependentRead>():
     case ordinal_of<RequestWithAttachments>():
       return kNumbersBeforeContent;
     default:

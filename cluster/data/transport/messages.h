@@ -275,6 +275,7 @@ struct RetryInfo {
   uint64_t previous = 0;  // the previous open request of this connection and partition, or 0
   uint64_t first = 0;     // the first open request of this connection and partition
   std::optional<Lookup> lookup;
+  bool is_independent = false;  // encoded only by the message type IndependentRead
 
   static constexpr FieldList<&RetryInfo::connection, &RetryInfo::floor, &RetryInfo::previous,
                              &RetryInfo::first, &RetryInfo::lookup>
@@ -311,6 +312,10 @@ struct RetryableRequest : Request {
                              &Request::write, &Request::is_read, &Request::content, &Request::retry>
       kFields{};
 };
+
+// A read that follows no open request of its connection and no uncertain write of its node. So its
+// reply need not wait for the changes of other keys.
+struct IndependentRead : RetryableRequest {};
 
 // A Request whose encoding includes `batched`.
 struct BatchedRead : Request {
@@ -702,7 +707,7 @@ using Item =
                  TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
                  ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
                  Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery,
-                 TransferNotice, ResyncSize, CommitPositions>;
+                 TransferNotice, ResyncSize, CommitPositions, IndependentRead>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

@@ -100,7 +100,8 @@ void Prefetcher::add_item(NodeNumber from, std::string_view item) {
     const bool has_results = reader.skip_numbers(1) && reader.get(coordinator);
     add_partition(partition, has_results ? coordinator : NodeNumber{0});
     add_mutations(bytes);
-  } else if (ordinal == ordinal_of<RetryableRequest>()) {
+  } else if (ordinal == ordinal_of<RetryableRequest>() ||
+             ordinal == ordinal_of<IndependentRead>()) {
     if (!reader.skip_numbers(kNumbersOfRequest) || !reader.get(bytes)) return;
     const std::optional<Executor::Key> key = context_.executor().guess_key(partition, bytes);
     if (!key) return;

@@ -104,6 +104,13 @@ class Executor {
   // Returns the keys that a read names, so that their values can be compared between replicas.
   [[nodiscard]] virtual ReadKeys keys_of(std::string_view /*content*/) const { return {}; }
 
+  // Returns the keys of a lone command that reads nothing else, and otherwise none. They are valid
+  // until the next call.
+  [[nodiscard]] virtual std::span<const std::string_view> only_keys_read(
+      std::string_view /*content*/) {
+    return {};
+  }
+
   // Returns true if the request that has just run called no write command. It may still have
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }

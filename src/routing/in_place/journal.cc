@@ -52,6 +52,15 @@ bool may_be_segment_entry(const command::Command& command) {
          (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
 }
 
+bool add_declared_keys(const command::Command& command, std::span<const std::string_view> arguments,
+                       std::vector<std::string_view>& keys) {
+  if (!may_be_segment_entry(command)) return false;
+  const auto found = command::find_keys(command, arguments);
+  if (!found || found->empty()) return false;
+  for (const command::FoundKey& key : *found) keys.push_back(arguments[key.position]);
+  return true;
+}
+
 void SegmentJournal::restart(const Session& session, PartitionIndex partition) {
   content_.restart(RemoteRequestKind::command, session);
   entries_.clear();

@@ -26,6 +26,10 @@ class Session;
 
 [[nodiscard]] bool may_be_segment_entry(const command::Command& command);
 
+// Returns false if the command may read other keys than those that it adds.
+bool add_declared_keys(const command::Command& command, std::span<const std::string_view> arguments,
+                       std::vector<std::string_view>& keys);
+
 class SegmentJournal {
  public:
   // More would save little, and overshoot the limits that admission has checked further.

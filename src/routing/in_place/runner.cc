@@ -59,16 +59,6 @@ bool may_follow_segment(Session& session, const command::Command& command) {
   return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
 }
 
-// Returns false if the command may read other keys than those that it adds.
-bool add_declared_keys(const command::Command& command, InPlaceRunner::Arguments arguments,
-                       std::vector<std::string_view>& keys) {
-  if (!may_be_segment_entry(command)) return false;
-  const auto found = command::find_keys(command, arguments);
-  if (!found || found->empty()) return false;
-  for (const command::FoundKey& key : *found) keys.push_back(arguments[key.position]);
-  return true;
-}
-
 // An EXEC that fails shows the change of a watched key. Returns false as add_declared_keys() does.
 bool add_keys_of_exec(Session& session, std::vector<std::string_view>& keys) {
   const Transaction& transaction = *session.transaction();

@@ -258,6 +258,7 @@ TEST_CASE_METHOD(Growable, "fork: open requests end, and only a sent write is un
   bench.pass(100);
   CHECK(outcomes == std::vector{Outcome::uncertain, Outcome::refused, Outcome::refused});
   CHECK(bench.heard<RetryableRequest>(kSecond).empty());
+  CHECK(bench.heard<IndependentRead>(kSecond).empty());
 }
 
 }  // namespace

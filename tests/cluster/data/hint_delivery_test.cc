@@ -256,11 +256,11 @@ TEST_CASE("offers: a read that its primary's restart has lost follows the hint a
     bench.replicator->submit({.connection = 1, .is_read = true, .content = "GET a"},
                              [](Outcome, std::string&&) {});
     bench.turn();
-    REQUIRE(bench.heard<RetryableRequest>(kSecond).size() == 1);
+    REQUIRE(bench.heard<IndependentRead>(kSecond).size() == 1);
     bench.restart(kSecond, kThird);
     bool is_hint_sent = false;
     for (const Item& item : bench.heard_all(kThird)) {
-      if (std::holds_alternative<RetryableRequest>(item)) return is_hint_sent;
+      if (std::holds_alternative<IndependentRead>(item)) return is_hint_sent;
       is_hint_sent = is_hint_sent || std::holds_alternative<Hint>(item);
     }
     return false;

@@ -10,10 +10,10 @@ namespace {
 
 constexpr uint64_t kTimeoutMs = 1'500;
 
-// The keys x and a share a partition, and are "old". Both clients are connected to its primary.
+// The keys x and a share a partition, and are "old". The writer is connected to its primary.
 struct Fixture {
-  Fixture() {
-    reader.expect("MGET x y", "nil nil");  // makes the node record changes
+  explicit Fixture(Role reader_at = kPrimaryX) : reader(cluster.connect(reader_at)) {
+    writer.expect("MGET x y", "nil nil");  // makes the node record changes
     writer.expect("SET x old", "OK");
     writer.expect("SET a old", "OK");
     cluster.run();
@@ -34,7 +34,7 @@ struct Fixture {
   ScriptedCluster cluster{
       {.settings = {{"appendfsync", "always"}, {"request-timeout", std::to_string(kTimeoutMs)}}}};
   Connection& writer = cluster.connect(kPrimaryX);
-  Connection& reader = cluster.connect(kPrimaryX);
+  Connection& reader;
 };
 
 TEST_CASE("primary reads: only a read of a changed key waits for the fsync", "[sim][stories]") {
@@ -55,7 +55,7 @@ TEST_CASE("primary reads: a command waits if it may read other keys, or reads at
   const std::string command =
       GENERATE("EVAL \"return redis.call('GET', 'a')\" 1 a", "CONSISTENCY ALL GET a");
   CAPTURE(command);
-  Fixture f;
+  Fixture f(GENERATE(kPrimaryX, kCoordinator));
   f.slow_down_disks();
   f.writer.send("SET x new");
   f.reader.send(command);
@@ -77,29 +77,55 @@ TEST_CASE("primary reads: an EXEC waits for the change that makes it fail", "[si
   });
 }
 
+TEST_CASE("primary reads: a forwarded read waits only for changes of its key", "[sim][stories]") {
+  Fixture f(kCoordinator);
+  f.slow_down_disks();
+  f.writer.send("SET x new");
+  f.reader.expect("GET a", "old");
+  REQUIRE_FALSE(f.writer.has_reply());
+  f.reader.send("GET x");
+  CHECK_FALSE(f.reader.has_reply());
+  CHECK(f.reader.replies() == "new");
+}
+
+bool is_write_retried(Role reader_at) {
+  Fixture f(reader_at);
+  const Hold& changes = f.hold_changes();
+  f.reader.send("SET x new");
+  f.reader.send("GET a");
+  f.cluster.set_primary("x", kReplica1);
+  f.cluster.release(changes);
+  return f.reader.replies() == "OK, old";
+}
+
 TEST_CASE("primary reads: a write in front of a read is retried after a failover",
           "[sim][stories]") {
-  tell("reads: a primary's read passes its own write", [] {
-    Fixture f;
-    const Hold& changes = f.hold_changes();
-    f.reader.send("SET x new");
-    f.reader.send("GET a");
-    f.cluster.set_primary("x", kReplica1);
-    f.cluster.release(changes);
-    return f.reader.replies() == "OK, old";
-  });
+  tell("reads: a primary's read passes its own write", [] { return is_write_retried(kPrimaryX); });
+}
+
+TEST_CASE("primary reads: a write in front of a forwarded read is retried", "[sim][stories]") {
+  tell("reads: a forwarded read passes its own write",
+       [] { return is_write_retried(kCoordinator); });
+}
+
+bool is_uncertain_write_settled(Role reader_at) {
+  Fixture f(reader_at);
+  const Hold& changes = f.hold_changes();
+  f.reader.expect("SET x new", "-UNCERTAIN");
+  f.reader.send("GET a");
+  const bool has_waited = !f.reader.has_reply();
+  f.cluster.release(changes);
+  return has_waited && f.reader.replies() == "old";
 }
 
 TEST_CASE("primary reads: a read of any key settles an uncertain write", "[sim][stories]") {
-  tell("reads: a primary's read passes an uncertain write", [] {
-    Fixture f;
-    const Hold& changes = f.hold_changes();
-    f.reader.expect("SET x new", "-UNCERTAIN");
-    f.reader.send("GET a");
-    const bool has_waited = !f.reader.has_reply();
-    f.cluster.release(changes);
-    return has_waited && f.reader.replies() == "old";
-  });
+  tell("reads: a primary's read passes an uncertain write",
+       [] { return is_uncertain_write_settled(kPrimaryX); });
+}
+
+TEST_CASE("primary reads: a forwarded read settles an uncertain write", "[sim][stories]") {
+  tell("reads: a forwarded read passes an uncertain write",
+       [] { return is_uncertain_write_settled(kCoordinator); });
 }
 
 }  // namespace
