@@ -4,7 +4,6 @@ name: quoris
 x-environment: &environment
   QUORIS_SEED: node1:16379 node2:16379 node3:16379
   QUORIS_BOOTSTRAP_EXPECT: "3"
-  QUORIS_AUTO_SPLIT: "no" # a fourth node is a spare
   QUORIS_HOST_ID: compose-host # all nodes share this machine
   QUORIS_HTTP_PORT: "8080"
   QUORIS_MAXMEMORY: 75% # of mem_limit

@@ -23,6 +23,8 @@ enum class Feature : uint8_t {
   stored_number_reuse,   // a new member may get the number of a former one
   stored_surplus_marks,  // a member that is marked as surplus causes no automatic split
   stored_key_groups,     // a cluster with key groups may split
+  // Gates for rolling upgrades.
+  split_on_request,  // a map without `auto-split` means `no`
 };
 
 // The version of project() in CMakeLists.txt.

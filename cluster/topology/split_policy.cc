@@ -74,6 +74,9 @@ std::string why_unsplit(const ClusterMap& map) {
   constexpr const char* kSpares = "; spares hold no data until CLUSTER SPLIT spreads it";
   if (has_outgrown_partition(map)) {
     const Member* const vacated = find_vacated_member(map);
+    if (map.members.size() <= map.replication_wanted && !veto.empty()) {
+      return veto + "; one primary serves all slots until CLUSTER SPLIT spreads them";
+    }
     if (vacated == nullptr || !veto.empty()) return veto + kSpares;
     return fmt::format("the split waits until {0} is back or forgotten, or for CLUSTER REMOVE {0}",
                        vacated->name);
@@ -119,8 +122,10 @@ std::string unconfirmed_names(const ClusterMap& map) {
 }  // namespace
 
 bool splits_automatically(const ClusterMap& map) {
-  return map.get(kAutoSplitSetting) != "no" || QUORIS_PLANTED("split: auto-split is ignored");
+  return map.get(kAutoSplitSetting) == "yes" || QUORIS_PLANTED("split: auto-split is ignored");
 }
+
+bool forbids_automatic_split(const ClusterMap& map) { return map.get(kAutoSplitSetting) == "no"; }
 
 bool is_split_due(const ClusterMap& map) {
   return wants_split(map) && declaration_against_split(map).empty() &&
@@ -130,7 +135,10 @@ bool is_split_due(const ClusterMap& map) {
 std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (!is_growable(map)) return "the number of partitions was fixed when the cluster was created";
   if (is_split(map)) return "the cluster is already split";
-  if (is_automatic && !wants_split(map)) return "the split is no longer due";
+  // Releases before 0.7.0 split without the setting, and their Raft logs must replay alike.
+  if (is_automatic && (forbids_automatic_split(map) || !has_outgrown_partition(map))) {
+    return "the split is no longer due";
+  }
   // The split would make the full sync start again.
   if (follows_source(map) && map.has(kSourceLoadingSetting) &&
       !QUORIS_PLANTED("split: it runs during a full sync")) {

@@ -14,6 +14,9 @@ namespace quoris::topology {
 
 [[nodiscard]] bool splits_automatically(const ClusterMap& map);
 
+// Returns true if the map says `auto-split no`, rather than leaving the setting at its default.
+[[nodiscard]] bool forbids_automatic_split(const ClusterMap& map);
+
 // The cluster has outgrown its one partition, and auto-split is on: more members than replicas are
 // up and staying, or a member serves clients by slot. No pending declaration says otherwise, and
 // no vacated member is listed.

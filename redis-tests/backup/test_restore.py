@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from support.cluster import SHARDED
+from support.cluster import AUTO_SPLIT, SHARDED
 from support.datasets.all_types import fill
 from support.datasets.contents import contents
 from support.datasets.stored_data import fill_with_types
@@ -144,7 +144,7 @@ class OfACluster(Restoring):
         alone = self.server()
         self.restore(*copies, "--to", f"127.0.0.1:{alone.port}")
         self.check(alone, wanted, before, writers)
-        for nodes, arguments in ((5, SHARDED), (2, ("--replication-factor", "1"))):
+        for nodes, arguments in ((5, SHARDED), (2, (*AUTO_SPLIT, "--replication-factor", "1"))):
             with self.subTest(nodes=nodes):
                 target = self.cluster(nodes, *arguments)
                 self.restore(*copies, "--to", target.nodes[-1].address)
@@ -163,7 +163,7 @@ class OfACluster(Restoring):
 
     def test_a_target_that_sends_clients_to_the_primaries(self):
         source = self.cluster(1)
-        target = self.cluster(2, "--cluster-client-mode", "slots")
+        target = self.cluster(2, *AUTO_SPLIT, "--cluster-client-mode", "slots")
         wanted = self.fill(source)
         copy, = self.backups(source.nodes[0].data)
         self.restore(copy, "--to", target.nodes[0].address)

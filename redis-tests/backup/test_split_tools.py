@@ -212,6 +212,7 @@ class Running(SplitTest):
 
     def test_status_says_what_a_split_waits_for(self):
         self.await_status(self.node, "partitions: 1,")
+        self.node.call("CONFIG", "SET", "auto-split", "yes")
         self.node.call("CLUSTER", "REBALANCE", "PAUSE")
         self.nodes.begin(1)
         self.nodes.wait_agreed(4, LEAVE_S)

@@ -115,7 +115,7 @@ class ThreeNodes(ToolTest):
         self.first.call("CONFIG", "SET", "rebalance-rate", 7)
         self.first.call("CLUSTER", "CONFIG", "SET", "hz", 23)
         self.first.call("CONFIG", "SET", "rack", "source")
-        self.first.call("CONFIG", "SET", "auto-split", "no")
+        self.first.call("CONFIG", "SET", "auto-split", "yes")
         with Bank(self.nodes.nodes) as bank:
             bank.wait_for_transfers()
             acknowledged = list(bank.acknowledged)
@@ -130,7 +130,7 @@ class ThreeNodes(ToolTest):
             self.assertIn(b"7", call(target, "CONFIG", "GET", "rebalance-rate"))
             self.assertIn(b"23", call(target, "CONFIG", "GET", "hz"))
             self.assertNotIn(b"source", call(target, "CONFIG", "GET", "rack"))
-            self.assertIn(b"yes", call(target, "CONFIG", "GET", "auto-split"))
+            self.assertIn(b"no", call(target, "CONFIG", "GET", "auto-split"))
         self.assertIn(b"23", call(target, "CLUSTER", "CONFIG", "GET", "hz"))
         call(self.target, "ACL", "SETUSER", "ann", "~later")
         self.restore(self.backup, *self.to, "--users", "--replace")

@@ -8,7 +8,7 @@ import unittest
 import redis
 from redis.sentinel import Sentinel
 
-from support.cluster import Cluster, ClusterTest
+from support.cluster import AUTO_SPLIT, Cluster, ClusterTest
 from support.harness import wait_until
 from support.node_packages import RUN_DEADLINE_S, install, script_command, script_environment
 
@@ -31,7 +31,7 @@ class SideBySide(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.nodes = Cluster()
+        cls.nodes = Cluster(*AUTO_SPLIT)
         cls.addClassCleanup(cls.nodes.remove)
         cls.nodes.start(cls.NODES)
 

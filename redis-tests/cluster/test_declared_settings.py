@@ -3,7 +3,7 @@
 import re
 import unittest
 
-from support.cluster import FORM_S, JOIN_S, values_of
+from support.cluster import AUTO_SPLIT, FORM_S, JOIN_S, values_of
 from support.following import PATIENCE_S, FollowingTest, catch_up, full_syncs
 from support.harness import quoris_is_oracle
 from support.resp import Client
@@ -42,7 +42,7 @@ class DeclaredSettings(FollowingTest):
         cluster.wait_agreed(3, FORM_S)
         first.call("ACL", "SETUSER", "default", "-flushall")
         first.call("CONFIG", "SET", "repair-interval", "50")
-        changed = ("--requirepass", "new", "--auto-split", "no")
+        changed = ("--requirepass", "new", *AUTO_SPLIT)
 
         self.restart(cluster, first, *changed)
         cluster.wait(lambda: accepting(cluster, "new") == 3, "the new password works", JOIN_S)
@@ -56,7 +56,7 @@ class DeclaredSettings(FollowingTest):
         self.wait_pending(cluster, True)
         self.assertEqual((accepting(cluster, "old"), accepting(cluster, "new")), (0, 3))
         self.assertIn("-flushall", first.ask("ACL", "GETUSER", "default")["commands"])
-        self.assertEqual(values_of(cluster.nodes, "auto-split"), ["no"] * 3)
+        self.assertEqual(values_of(cluster.nodes, "auto-split"), ["yes"] * 3)
         self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
         self.assertIn("setting-overridden", first.ask("INFO", "conditions"))
 
@@ -80,7 +80,7 @@ class DeclaredSettings(FollowingTest):
         wait_for("undeclared", False)
 
     def test_a_newcomer_with_auto_split_off_does_not_shard_the_cluster(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *AUTO_SPLIT)
         cluster.add("--auto-split", "no").begin()
         cluster.wait_agreed(4, JOIN_S)
         cluster.wait_settled()

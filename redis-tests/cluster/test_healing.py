@@ -3,7 +3,8 @@
 import contextlib
 import http.client
 
-from support.cluster import DOWN_S, JOIN_S, LEAVE_S, RETURN_S, ClusterTest, holders, steady_port
+from support.cluster import (AUTO_SPLIT, DOWN_S, JOIN_S, LEAVE_S, RETURN_S, ClusterTest, holders,
+                             steady_port)
 from support.http_client import Http
 
 
@@ -17,7 +18,7 @@ def readiness(port):
 
 class Healing(ClusterTest):
     def test_a_newcomer_is_ready_only_with_the_replica_of_a_dead_member(self):
-        cluster = self.cluster(3, "--heal-after", "1")
+        cluster = self.cluster(3, *AUTO_SPLIT, "--heal-after", "1")
         first, second, dead = cluster.nodes
         first.call("SET", "key", "kept")
         first.call("CLUSTER", "REBALANCE", "PAUSE")

@@ -7,7 +7,7 @@ import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
-from support.cluster import FORM_S, JOIN_S, LEAVE_S, steady_port
+from support.cluster import AUTO_SPLIT, FORM_S, JOIN_S, LEAVE_S, steady_port
 from support.datasets.contents import contents
 from support.datasets.stored_data import save, unpack, value_format
 from support.fixtures.tools import ToolTest, call, url
@@ -101,7 +101,7 @@ class Setting(GroupsTest):
             self.wait_condition(cluster, node, "setting-pending", "can't change")
 
     def test_a_split_waits_for_configured_groups(self):
-        cluster = self.cluster(1, "--replication-factor", "1")
+        cluster = self.cluster(1, *AUTO_SPLIT, "--replication-factor", "1")
         first, second = cluster.nodes[0], cluster.add("--key-groups", GROUPS)
         fill(first)
         second.begin()
@@ -166,7 +166,7 @@ class Setting(GroupsTest):
             self.assertIn(b"has key-groups", client.ask("CLUSTER", "SLOTS").raw)
         self.assertTrue(newcomer.ask("CLUSTER", "SLOTS"))
 
-        unsplit = self.cluster(1, "--auto-split", "no").nodes[0]
+        unsplit = self.cluster(1).nodes[0]
         unsplit.call("CONFIG", "SET", "cluster-client-mode", "slots")
         self.assertRegex(unsplit.reply("CONFIG", "SET", "key-groups", GROUPS), "^-ERR .* slots")
 

@@ -2,7 +2,7 @@
 
 import itertools
 
-from support.cluster import LEAVE_S
+from support.cluster import AUTO_SPLIT, LEAVE_S
 from support.fixtures import failover
 from support.fixtures.failover import Blocking, FailoverTest, Pipelining, Worker
 
@@ -45,7 +45,7 @@ class SplitTest(FailoverTest):
 
 class UnderLoad(SplitTest):
     def test_a_fourth_node_splits_the_cluster_without_an_error(self):
-        self.start()
+        self.start(*AUTO_SPLIT)
         workloads = (failover.reads_before_writes, failover.pops, failover.transactions,
                      failover.scripts, failover.group_reads, across_slots, hinted_writes)
         kinds = [*itertools.product((Worker, Pipelining), workloads), (Worker, confirmed_writes),

@@ -4,7 +4,7 @@ import contextlib
 import itertools
 import threading
 
-from support.cluster import JOIN_S, LEAVE_S, SHARDED, ClusterTest
+from support.cluster import AUTO_SPLIT, JOIN_S, LEAVE_S, SHARDED, ClusterTest
 
 # It declares one key, and so crosses slots only by the key that it computes.
 ADD_JOB = "redis.call('HSET', ARGV[1] .. redis.call('INCR', KEYS[1]), 'state', 'new')"
@@ -112,7 +112,7 @@ class Preview(ClusterTest):
 
 class Refusal(ClusterTest):
     def test_no_split_begins_while_a_group_would_overfill_a_node(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *AUTO_SPLIT)
         first = cluster.nodes[0]
         first.call("CONFIG", "SET", "key-groups", "bull:")
         for number in range(120):

@@ -16,6 +16,8 @@ class SplitPolicy(ClusterTest):
         cluster = self.cluster(3)
         first = cluster.nodes[0]
         first.call("MSET", "a", 1, "b", 2)
+        self.assertEqual(plan(first, "JOIN", "n4")["split"], "unsplit")
+        first.call("CONFIG", "SET", "auto-split", "yes")
         preview = plan(first, "JOIN", "n4")
         self.assertEqual((preview["split"], preview["partitions"]), ("due", 512))
         self.assertGreater(preview["to-move"], 300)
@@ -37,6 +39,19 @@ class SplitPolicy(ClusterTest):
         self.wait_state(cluster, "split")
         self.assertEqual(spare.ask("MGET", "a", "b"), ["1", "2"])
         self.assertEqual(spare.ask("CONFIG", "GET", "partitions"), {"partitions": "0"})
+
+    def test_by_default_a_fourth_node_is_a_spare_that_says_how_to_shard(self):
+        cluster = self.cluster(3)
+        cluster.start(1)
+        spare = cluster.nodes[-1]
+        advice = "spares hold no data until CLUSTER SPLIT spreads it"
+        cluster.wait(lambda: advice in spare.output(), "the spare logs its advice", LEAVE_S)
+        self.assertIn(advice, plan(spare)["split-detail"])
+        self.assertEqual((plan(spare)["split"], plan(spare)["partitions"]), ("unsplit", 1))
+
+    def test_by_default_neither_a_lower_factor_nor_slots_split(self):
+        cluster = self.cluster(2, "--replication-factor", "1", "--cluster-client-mode", "slots")
+        self.assertEqual([plan(node)["split"] for node in cluster.nodes], ["unsplit"] * 2)
 
     def test_an_explicit_layout_stays(self):
         first = self.cluster(4, "--partitions", "1").nodes[0]

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from support.cluster import AUTO_SPLIT
 from support.fixtures.tools import ToolTest
 from support.harness import QUORIS
 from support.kubernetes_example import CHART
@@ -25,7 +26,7 @@ def files_of(node):
 
 class Recovery(ToolTest):
     def start_nodes(self, *arguments):
-        self.nodes = self.cluster(3, "--replication-factor", "1", *arguments)
+        self.nodes = self.cluster(3, *AUTO_SPLIT, "--replication-factor", "1", *arguments)
         self.nodes.wait_settled()
         self.lost = self.nodes.nodes[0].info("cluster")["cluster_id"]
         shutil.copy(Path(CHART, "files/start"), self.folder)
@@ -49,7 +50,7 @@ class Recovery(ToolTest):
         self.assertEqual(files_of(node), before)
 
     def test_a_spare_is_refused_and_keeps_its_files_until_the_id_changes(self):
-        holder, spare, _ = self.start_nodes("--partitions", "1", "--auto-split", "no")
+        holder, spare, _ = self.start_nodes("--partitions", "1")
         copy = self.folder / "copy"
         spare.kill()
         shutil.copytree(spare.data, copy)
@@ -77,7 +78,7 @@ class Recovery(ToolTest):
                     says="16 are complete")
 
     def test_emptied_seeds_create_no_cluster_beside_the_survivor(self):
-        survivor, *seeds = self.start_nodes("--partitions", "1", "--auto-split", "no")
+        survivor, *seeds = self.start_nodes("--partitions", "1")
         for node in self.nodes.nodes:
             node.kill()
         self.quoris("recover", "--new-cluster", survivor.data)

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from support.cluster import LEAVE_S, SHARDED
+from support.cluster import AUTO_SPLIT, LEAVE_S, SHARDED
 from support.fixtures.replicaof import info_of
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
 from support.harness import need_quoris, start_quoris, wait_until
@@ -79,7 +79,7 @@ class ClusterStandby(StandaloneStandby):
     NODES = 3
 
     def test_it_grows_and_splits_without_a_full_sync(self):
-        source, cluster = self.node(), self.cluster(3)
+        source, cluster = self.node(), self.cluster(3, *AUTO_SPLIT)
         follow(cluster.nodes[0], source)
         write(source)
         cluster.start(1)

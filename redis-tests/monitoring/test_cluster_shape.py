@@ -22,7 +22,7 @@ class Shape(ClusterTest):
         return cluster.wait(status, f"the status is {beginning}", LEAVE_S, between_s=0.1)
 
     def test_a_spare_a_due_split_and_the_result(self):
-        cluster = self.cluster(3, "--auto-split", "no")
+        cluster = self.cluster(3)
         node, second, third = cluster.primary_first()
         self.assertEqual(data_roles(node, "RING"),
                          {node.name: "primary", second.name: "replica", third.name: "replica"})

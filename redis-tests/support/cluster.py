@@ -33,8 +33,10 @@ TAKES_OWED_S = 5.0  # from a start until each node knows that all others know of
 CUT_OFF_S = 3.0
 KNOWN_S = 5.0  # from a start until each node knows what programs the others run
 
-# Without these arguments a cluster has one partition, until it has more nodes than replicas.
+# Without these arguments a cluster has one partition, until CLUSTER SPLIT.
 SHARDED = ("--partitions", "512")
+# The cluster splits once it has more nodes than replicas, or a slots port.
+AUTO_SPLIT = ("--auto-split", "yes")
 
 VOTERS_MAX = 7
 LOG_LINES = 25  # of each node, when something fails

@@ -156,10 +156,10 @@ class StoredData(ClusterTest):
         cluster, wanted = self.stopped_members("format9-unsplit")
         first, second, late = cluster.nodes
         for node in first, second:
-            node.begin("--auto-split", "no")
+            node.begin()
         cluster.wait(lambda: first.ask("DBSIZE"), "it serves", 3 * JOIN_S)
         self.check_same(first.client(), wanted[first.name], range(16))
-        late.begin("--auto-split", "no")
+        late.begin()
         cluster.wait_agreed(3, 2 * JOIN_S)
         cluster.wait(lambda: values_of(cluster.nodes, "auto-split") == ["no"] * 3,
                      "auto-split is off", JOIN_S)

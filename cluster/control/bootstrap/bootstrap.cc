@@ -46,13 +46,13 @@ uint64_t draw_hash_seed(Rng& rng) {
   return seed;
 }
 
-// A cluster that would split at once starts sharded instead.
+// A cluster starts sharded if it would split at once, or expects more members than replicas.
 bool starts_growable(const NodeFile& file, const StartConfig& config, uint8_t replicas) {
   if (file.partitions != 0 || config.capacity <= 1 || !config.shares_data) return false;
   topology::ClusterMap given;
   for (const auto& [name, value] : config.settings) given.put_setting(name, value);
-  return !topology::splits_automatically(given) ||
-         (!config.serves_slots && topology::expected_members(given) <= replicas);
+  if (config.serves_slots && topology::splits_automatically(given)) return false;
+  return topology::forbids_automatic_split(given) || topology::expected_members(given) <= replicas;
 }
 
 Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {

@@ -6,6 +6,8 @@
 
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/split.h"
 #include "config/declared/declaration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
@@ -57,6 +59,14 @@ std::vector<MapChange> write_old_defaults(const ClusterMap& map) {
     changes.emplace_back(topology::ReplaceSetting{
         .name = std::string(old.key), .seen = std::nullopt, .value = std::move(value)});
   }
+  // A leader of 0.6.0 would take the missing setting for `yes`.
+  if (!map.has(topology::kAutoSplitSetting) && topology::is_unsplit(map) &&
+      !supports(map, topology::Feature::split_on_request)) {
+    changes.emplace_back(
+        topology::ReplaceSetting{.name = std::string(topology::kAutoSplitSetting.name),
+                                 .seen = std::nullopt,
+                                 .value = "no"});
+  }
   return changes;
 }
 
@@ -65,9 +75,7 @@ std::vector<MapChange> write_old_defaults(const ClusterMap& map) {
 std::vector<MapChange> record_ignored_declarations(const ClusterMap& map) {
   Adopted first;
   for (const Setting& declared : distinct_declarations(map)) {
-    const bool forbids_split = declared.name == topology::kAutoSplitSetting &&
-                               declared.value == "no" && !map.has(declared.name);
-    if (forbids_split || QUORIS_PLANTED("declared: an upgrade applies old declarations")) continue;
+    if (QUORIS_PLANTED("declared: an upgrade applies old declarations")) continue;
     if (declared.name == topology::kKeyGroupsSetting) continue;  // no older release had it
     // A local setting is adopted only unanimously, so one value is enough. It may have many.
     if (declared_kind(*find_setting(declared.name)) == DeclaredKind::local &&

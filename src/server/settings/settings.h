@@ -258,7 +258,7 @@ struct SettingValues {
   int64_t heal_after_s = 300;
   int64_t forget_after_s = 3'600;
   OnDataLoss on_data_loss = OnDataLoss::automatic;
-  bool auto_split = true;
+  bool auto_split = false;
   std::string key_groups;  // as KeyLayout::text(); Runtime::key_layout() has those in force
   std::string primary_rack;
   int64_t weight = 0;

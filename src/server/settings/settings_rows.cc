@@ -587,7 +587,7 @@ constexpr SettingRow kRows[] = {
      .help = "Number of partitions, the units of placement and rebalancing; fixed when the "
              "cluster is created. More partitions spread data more evenly over many nodes, but "
              "enlarge the cluster map. 0: an existing cluster keeps its layout, and a new one "
-             "starts with one partition, which splits into 512 when the cluster grows."},
+             "starts with one partition, which CLUSTER SPLIT divides into 512."},
     {.name = "auto-split",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

@@ -41,7 +41,7 @@ void SplitChecker::check_map(const topology::ClusterMap& map) {
   }
   if (state_.phase == SplitPhase::none) return;
   const std::string* const setting = map.find_setting(topology::kAutoSplitSetting);
-  if (state_.is_automatic && setting != nullptr && *setting == "no") {
+  if (state_.is_automatic && (setting == nullptr || *setting != "yes")) {
     complain(fmt::format("{} us: a split begins although auto-split is off", world().now_us()));
   }
   for (const topology::Member& member : map.members) {

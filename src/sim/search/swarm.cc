@@ -39,6 +39,10 @@ uint64_t log_uniform(SimRng& rng, uint64_t low, uint64_t high) {
   return rng.between(from, std::min(2 * from, high));
 }
 
+bool expects_members(const std::pair<std::string, std::string>& setting) {
+  return setting.first == "bootstrap-expect" && setting.second != "0";
+}
+
 class Swarm {
  public:
   Swarm(SimOptions& options, uint64_t seed) : options_(options), seed_(seed) {}
@@ -222,8 +226,10 @@ void Swarm::configure_split() {
     options_.split = SplitMode::command;
   }
   // SplitDriver turns it on later. Otherwise a cluster with spare nodes would split while empty.
-  if (options_.split != SplitMode::automatic || (has_spares && draws.chance(800))) {
-    options_.settings.emplace_back("auto-split", "no");
+  if (options_.split == SplitMode::automatic && (!has_spares || !draws.chance(800))) {
+    options_.settings.emplace_back("auto-split", "yes");
+  } else if (std::ranges::any_of(options_.settings, expects_members)) {
+    options_.settings.emplace_back("auto-split", "no");  // or it might start sharded
   }
 }
 

@@ -11,7 +11,10 @@ namespace quoris::control::testing::growable_test {
 using topology::SplitPhase;
 
 struct GrowableWorld : SharedWorld {
-  explicit GrowableWorld(size_t nodes) : SharedWorld(nodes, 0) { founder().capacity = 8; }
+  explicit GrowableWorld(size_t nodes) : SharedWorld(nodes, 0) {
+    founder().capacity = 8;
+    founder().settings = {{"auto-split", "yes"}};
+  }
 
   StartConfig& founder() { return world.node(0).config; }
 
@@ -42,6 +45,10 @@ TEST_CASE("growable: a cluster that would split at once starts sharded", "[contr
   SECTION("slots") {
     config.serves_slots = true;
     expected = "8";
+  }
+  SECTION("slots without auto-split") {
+    config.serves_slots = true;
+    config.settings.clear();
   }
   SECTION("an explicit count") {
     config.partitions = 1;

@@ -173,6 +173,7 @@ TEST_CASE("healer: a replaced member's return causes no split, but growth does",
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
     cluster.map.put_setting(name, value);
+  cluster.map.put_setting(topology::kAutoSplitSetting, "yes");
   // The newcomer arrives before the map says that the member is down.
   cluster.kill(3);
   cluster.add();
@@ -205,6 +206,7 @@ TEST_CASE("healer: a cluster that grows beside a vacated member is settled, and 
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
     cluster.map.put_setting(name, value);
+  cluster.map.put_setting(topology::kAutoSplitSetting, "yes");
   cluster.kill(3);
   cluster.run(2);
   cluster.add();
@@ -223,6 +225,7 @@ TEST_CASE("healer: a rejoin causes no split after an unneeded replacement", "[co
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
     cluster.map.put_setting(name, value);
+  cluster.map.put_setting(topology::kAutoSplitSetting, "yes");
   cluster.kill(3);
   cluster.run(2);
   cluster.add();

@@ -257,6 +257,7 @@ TEST_CASE("move guard: a split waits for memory, and outlasts a death", "[contro
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
     cluster.map.put_setting(name, value);
+  cluster.map.put_setting(topology::kAutoSplitSetting, "yes");
   fill_nodes(cluster, kStored, 2 * kMb);
   cluster.rooms[2].split_shortage = 500;
   cluster.add();
@@ -280,6 +281,7 @@ TEST_CASE("move guard: a split waits until each key group is known to fit every 
   Healing cluster("aaa");
   for (const auto& [name, value] : topology::growable_settings(16))
     cluster.map.put_setting(name, value);
+  cluster.map.put_setting(topology::kAutoSplitSetting, "yes");
   cluster.map.put_setting(std::string(topology::kKeyGroupsSetting), "bull:*:");
   fill_nodes(cluster, kStored, 2 * kMb);
   cluster.rooms[4].memory_limit = kMb / 2;

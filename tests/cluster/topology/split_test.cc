@@ -24,6 +24,7 @@ struct Growable : TestCluster {
     for (const Setting& setting : growable_settings(16))
       map.put_setting(setting.name, setting.value);
     map.put_setting(kDataSetting, std::string(kSharedData));
+    map.put_setting(kAutoSplitSetting, "yes");
     while (map.members.size() < replicas) join();
     settle_with_data(1);
   }
@@ -232,6 +233,24 @@ TEST_CASE("split: the replication factor, slots and auto-split decide too", "[to
   REQUIRE(split_status(cluster.map).state == "unsplit");
   cluster.reach(SplitPhase::none);
   CHECK(is_split(cluster.map));
+}
+
+TEST_CASE("split: by default none is due, but that of an older leader applies", "[topology]") {
+  Growable cluster;
+  std::erase_if(cluster.map.settings,
+                [](const Setting& setting) { return setting.name == kAutoSplitSetting; });
+  SECTION("a fourth node") {
+    cluster.join();
+    CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("spares hold no data"));
+  }
+  SECTION("a lower factor") { cluster.must(SetReplicationFactor{.wanted = 2}); }
+  SECTION("client mode slots") {
+    cluster.must(announce_slots_mode(node(2), true));
+    CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("one primary serves all slots"));
+  }
+  CHECK_FALSE(is_split_imminent(cluster.map));
+  CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("CLUSTER SPLIT"));
+  CHECK(cluster.propose(BeginSplit{.is_automatic = true}));
 }
 
 TEST_CASE("split: replacing a node splits nothing, even if the dead one returns", "[topology]") {

@@ -194,7 +194,7 @@ TEST_CASE("declared: a former leader's late adoption is refused", "[server]") {
 }
 
 TEST_CASE("declared: a node that died while joining blocks no change", "[server]") {
-  DeclaringCluster cluster;
+  DeclaringCluster cluster(Flags{{"auto-split", "yes"}});
   const NodeNumber fourth = cluster.join();
   cluster.roll({{"auto-split", "no"}});
   CHECK(cluster.value("auto-split") == "yes");
@@ -219,7 +219,7 @@ TEST_CASE("declared: only a command lowers redundancy", "[server]") {
 
 TEST_CASE("declared: no split begins against a pending declaration", "[server]") {
   fails_with("declared: a split ignores pending declarations");
-  DeclaringCluster cluster;
+  DeclaringCluster cluster(Flags{{"auto-split", "yes"}});
   const NodeNumber fourth = cluster.join();
   CHECK(awaits_declaration(cluster.map, *cluster.map.find(fourth)));
   for (const Flags& flags : {Flags{{"auto-split", "no"}}, Flags{{"replication-factor", "5"}}}) {
@@ -416,12 +416,12 @@ TEST_CASE("declared: a namesake inherits a rack, unless it declares a new one", 
         (rack == "moved" ? "moved" : "commanded"));
 }
 
-TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
+TEST_CASE("declared: an upgrade applies no ignored declaration", "[server]") {
   fails_with("declared: an upgrade applies old declarations");
   DeclaringCluster cluster({}, Origin::older_release);
   cluster.config_set("repair-interval", "7");
   cluster.roll(
-      {{"repair-interval", "9"}, {"consistency", "one"}, {"rack", "east"}, {"auto-split", "no"}});
+      {{"repair-interval", "9"}, {"consistency", "one"}, {"rack", "east"}, {"auto-split", "yes"}});
   CHECK(cluster.value("consistency") == "unset");
   CHECK(cluster.value("repair-interval") == "7");
   CHECK(cluster.value("rack").empty());
@@ -429,6 +429,14 @@ TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
   CHECK(cluster.condition() == "overridden");
   cluster.roll({{"repair-interval", "11"}});
   CHECK(cluster.value("repair-interval") == "11");
+}
+
+TEST_CASE("declared: a mixed cluster stores the default of auto-split", "[server]") {
+  DeclaringCluster cluster;
+  CHECK_FALSE(cluster.map.has(topology::kAutoSplitSetting));
+  cluster.map.find(NodeNumber{3})->program = "0.6.0";
+  cluster.lead();
+  CHECK(cluster.map.get(topology::kAutoSplitSetting) == "no");
 }
 
 TEST_CASE("declared: a member that stays down after a full stop blocks no change", "[server]") {

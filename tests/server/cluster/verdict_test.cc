@@ -13,10 +13,7 @@ namespace {
 
 class JudgedMembers : public ThreeMembers {
  public:
-  explicit JudgedMembers(size_t spare = 0) : ThreeMembers(spare, 0) {
-    REQUIRE(ask(0, {"CONFIG", "SET", "auto-split", "no"}) == "+OK\r\n");
-    await_green();
-  }
+  explicit JudgedMembers(size_t spare = 0) : ThreeMembers(spare, 0) { await_green(); }
 
   Modules& modules(size_t index) { return machine(index).node().modules(); }
 

@@ -37,7 +37,6 @@ World::Options world_options(const Setup& setup) {
                          .link = {.latency_us = kLatencyUs},
                          .coalesces_ticks = setup.coalesces_ticks,
                          .is_growable = setup.is_unsplit};
-  if (setup.is_unsplit) options.settings.emplace_back("auto-split", "no");
   options.settings.insert(options.settings.end(), setup.settings.begin(), setup.settings.end());
   return options;
 }

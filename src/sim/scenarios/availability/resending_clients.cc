@@ -31,7 +31,6 @@ class ResendingClientsScenario final : public FaultFreeScenario {
     configure_fault_free(rng, options, rng.between(3, 4), 20);
     if (!options.is_given("partitions") && rng.chance(500)) options.partitions = 1;
     if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::always;
-    options.settings.emplace_back("auto-split", "no");
     if (rng.chance(300)) options.settings.emplace_back("shutdown-drain-time", "1000");
     if (rng.chance(250)) return;
     options.settings.emplace_back("sentinel-port", std::to_string(Machine::kSentinelPort));

@@ -200,8 +200,11 @@ class PlatformScenario final : public Scenario {
     if (named != kPlatformActions.end()) return *named;
     const PlatformAction& drawn =
         kPlatformActions[rng_.below(standby_world_ ? kTwoSiteActions : kPlatformActions.size())];
+    const auto splits = [](const auto& flag) {
+      return flag.first == "auto-split" && flag.second == "yes";
+    };
     const bool may_split =
-        drawn.queue == &Platform::surge && !has_platform_flag(options, "auto-split");
+        drawn.queue == &Platform::surge && std::ranges::any_of(options.settings, splits);
     // Some actions have a second row, for a scenario with other settings.
     return may_split ? draw_action()
                      : *std::ranges::find(kPlatformActions, drawn.queue, &PlatformAction::queue);
@@ -339,8 +342,8 @@ void configure_platform(SimRng& rng, SimOptions& options) {
   const std::string& name = options.scenarios.front();
   const bool has_spares = options.nodes > options.replication_factor || name == "platform-surge" ||
                           name == kFullCacheScenario;
-  if (has_spares || (rng.chance(500) && name != "platform-grow"))
-    settings.emplace_back("auto-split", "no");
+  const bool splits = !has_spares && (!rng.chance(500) || name == "platform-grow");
+  settings.emplace_back("auto-split", splits ? "yes" : "no");
   configure_fleet_memory(rng, options);
   configure_fleet_faults(rng, options);
 }
