@@ -42,13 +42,6 @@ ScriptReply BlockingScripts::reply_of(NodeNumber node) const {
                                                                         : ScriptReply();
 }
 
-bool BlockingScripts::has_failed_over() const {
-  const topology::ClusterMap& map = control_.map();
-  return std::ranges::all_of(map.partitions, [&](const topology::Partition& partition) {
-    return reply_of(partition.primary.node).served_map == map.version;
-  });
-}
-
 bool BlockingScripts::is_caller_absent_elsewhere() const {
   return std::ranges::all_of(control_.map().members, [this](const topology::Member& member) {
     return member.number == control_.number() || member.state == topology::MemberState::down ||

@@ -1,5 +1,5 @@
 // BlockingScripts: tells the other members which script blocks this node, and finds out whether
-// it may be ended: because its caller has left, or because they have taken over.
+// it may be ended because its caller has left.
 //
 // Only an explicit answer counts. So a frozen or older member, or a lost message, never ends a
 // script whose caller waits. docs/internals/load.md, "Busy nodes".
@@ -38,9 +38,6 @@ class BlockingScripts {
   void announce(std::string description, std::string_view sought_caller);
   // Returns true if no other member has the sought caller. Members that are down don't count.
   [[nodiscard]] bool is_caller_absent_elsewhere() const;
-  // Returns true once other nodes serve all partitions, so that no takeover can adopt a change that
-  // this node makes as their former primary.
-  [[nodiscard]] bool has_failed_over() const;
 
   // --- other nodes ------------------------------------------------------------------------------
   // Returns the condition's detail for a node's script, or an empty string if it is not known.

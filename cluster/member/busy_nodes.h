@@ -59,7 +59,8 @@ class BusyNodes final : public BusyPeers {
   // Describes the running script. Called each time the script yields. Assigns `script.number`.
   void note_script(const LongScript& script);
   // Lets other nodes take over this node's partitions until the script ends. Returns false if the
-  // failover has already begun, or if the partitions have too few replicas for one.
+  // failover has already begun, or if the partitions have too few replicas for one. Members of
+  // 0.6.0 do this for a script that they can't undo, and the simulator plays them.
   bool fail_over();
   [[nodiscard]] bool can_fail_over() const;
   // Returns true if another node has killed the script, which must end now.

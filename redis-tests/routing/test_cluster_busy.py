@@ -1,10 +1,10 @@
-"""A node that runs a long script: requests wait for it, others get BUSY, any node can kill the
-script, and a script that can't be undone costs its node its partitions."""
+"""A node that runs a long script: requests wait for it, others get BUSY, and any node can kill
+the script."""
 
 import itertools
 import unittest
 
-from support.cluster import DOWN_S, RETURN_S, Cluster
+from support.cluster import DOWN_S, Cluster
 from support.harness import quoris_is_oracle
 
 # Runs for ARGV[1] seconds after it has written.
@@ -13,7 +13,6 @@ local count, began = redis.call('INCR', KEYS[1]), now()
 while now() - began < tonumber(ARGV[1]) do end
 return count"""
 ENDLESS = "while true do end"
-IRREVOCABLE = "redis.call('PUBLISH', 'nobody', ('x'):rep(2e6)) " + SLOW  # after forbid_undo()
 LIBRARY = f"#!lua name=loops\nredis.register_function('endless', function() {ENDLESS} end)"
 
 
@@ -43,10 +42,6 @@ class ThreeNodes(unittest.TestCase):
     def limit(self, threshold_ms, failover_delay_ms=0):
         self.busy.call("CONFIG", "SET", "busy-reply-threshold", threshold_ms,
                        "busy-failover-delay", failover_delay_ms)
-
-    def forbid_undo(self):
-        """A script that may turn out to need other partitions gets the larger of these limits."""
-        self.busy.call("CONFIG", "SET", "script-undo-limit", 0, "transaction-size-limit", "1mb")
 
     def begin(self, *words):
         client = self.other.client()
@@ -139,11 +134,10 @@ class Busy(ThreeNodes):
             self.assertEqual(node.call("CONSISTENCY", "ONE", "GET", key), b"old")
 
 
-class FailoverAtDefaults(ThreeNodes):
+class EndlessAtDefaults(ThreeNodes):
     def test_writes_in_flight_behind_an_endless_script_run_once(self):
         """The replicas have the INCR, but the script begins before their acknowledgements arrive.
-        The failover comes 15 s later, which is as long as a replica keeps an idle result."""
-        self.forbid_undo()
+        The script ends 15 s later, which is as long as a replica keeps an idle result."""
         key, script_key = self.new_key(), self.new_key()
         for node in (self.other, self.third):
             node.call("FAULT", "DELAY", 150, 0, "TO", self.busy.name)
@@ -152,25 +146,7 @@ class FailoverAtDefaults(ThreeNodes):
         caller = self.begin("INCR", key)
         self.three.wait(lambda: script.call("CONSISTENCY", "ONE", "GET", key), "it has run", DOWN_S,
                         between_s=0.005)
-        script.send("EVAL", IRREVOCABLE, 1, script_key, 1_000)
+        script.send("EVAL", SLOW, 1, script_key, 1_000)
         self.assertEqual(caller.read(60).raw, b":1\r\n")
         self.assertEqual(self.third.call("GET", key), b"1")
-        self.busy.kill()
-
-
-class Failover(ThreeNodes):
-    def test_an_endless_script_that_has_written_is_failed_over_and_never_seen(self):
-        self.limit(100, 1_000)
-        self.forbid_undo()
-        key, served = self.new_key(), self.new_key()
-        caller = self.begin("EVAL", IRREVOCABLE, 1, key, 1_000)
-        self.wait_busy()
-        self.three.wait(lambda: self.third.reply("SCRIPT", "KILL").startswith("-UNKILLABLE"),
-                        "it can't be killed", DOWN_S)
-        self.three.wait(lambda: self.third.reply("SET", served, 1) == "+OK\r\n", "served", DOWN_S)
-        self.assertRegex(caller.read().raw, b"^-UNCERTAIN")
-        self.assertIsNone(self.third.call("GET", key))
-        self.three.wait(lambda: self.busy.reply("PING") == "+PONG\r\n", "the script ends", DOWN_S)
-        self.three.wait_agreed(3, RETURN_S)
-        self.assertEqual(self.third.call("WAITCONVERGED", 10_000), 1)
-        self.assertEqual(self.busy.call("MGET", key, served), [None, b"1"])
+        self.assertRegex(script.read(60).raw, b"^-ERR Script killed.*were undone")

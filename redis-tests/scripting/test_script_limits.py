@@ -1,13 +1,11 @@
 """No script takes a node beyond its memory, or blocks it for ever, and operators can name it."""
 
-import contextlib
 import resource
 import subprocess
 import unittest
 
-from support.cluster import DOWN_S, RETURN_S, Cluster, steady_port
-from support.harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
-from support.http_client import Http
+from support.cluster import DOWN_S, RETURN_S, Cluster
+from support.harness import QUORIS, quoris_is_oracle, start_quoris
 
 MIB = 2**20
 LIMIT = 96 * MIB
@@ -42,7 +40,7 @@ class OneNode(unittest.TestCase):
         self.assertEqual(client.call("EVAL", "return #('x'):rep(18e6)", 0), 18_000_000)
 
     def test_a_script_without_memory_cannot_catch_that_and_is_undone(self):
-        client = self.start("--appendonly", "yes", "--script-undo-limit", "1gb")
+        client = self.start("--appendonly", "yes")
         for work in (PUSH_FOREVER, DOUBLE_FOREVER, "redis.pcall('SETBIT', 'bits', 4e9, 1)",
                      "local t = {} while true do t = {t, ('x'):rep(5e3):byte(1, -1)} end",
                      "local s = ('x'):rep(1e5) while true do redis.pcall('PUBLISH', 'c', s) end",
@@ -67,10 +65,12 @@ class OneNode(unittest.TestCase):
         client.call("EVAL", "return #('x'):rep(11e6)", 0)
         self.assertEqual(client.raw("SET", "k", "new"), b"+OK\r\n")
 
-    def test_writes_that_stay_fit_and_get_no_oom_code(self):
-        client = self.start("--appendonly", "yes", "--script-undo-limit", "0")
-        self.assertRegex(client.raw("EVAL", PUSH_FOREVER, 0), b"^-ERR .*memory.*were kept")
-        self.assertGreater(client.call("LLEN", "jobs"), 300)
+    def test_a_script_is_undone_however_much_it_has_deleted(self):
+        client = self.start("--script-undo-limit", "1kb")  # which is ignored
+        client.call("RPUSH", "list", *["v" * 4000] * 500)
+        script = WRITE + "redis.call('DEL', 'list') redis.call('SETRANGE', 'large', 4e8, 'x')"
+        self.assertRegex(client.raw("EVAL", script, 0), UNDONE)
+        self.assertEqual((client.call("GET", "k"), client.call("LLEN", "list")), (b"old", 500))
 
     def test_small_scripts_with_allow_oom_stop_and_can_still_delete(self):
         script = "#!lua flags=allow-oom\nreturn redis.call('SET', KEYS[1], ARGV[1])"
@@ -116,21 +116,11 @@ class OneNode(unittest.TestCase):
 
     def test_the_time_limit_aborts_the_transaction_of_a_script(self):
         client = self.start("--script-time-limit", "20")
-        for command in (["MULTI"], ["SET", "before", 1], ["EVAL", WRITE + ENDLESS, 0]):
-            client.call(*command)
-        self.assertRegex(client.raw("EXEC"), b"^-EXECABORT .* script-time-limit")
-        self.assertEqual(client.call("MGET", "before", "k"), [None, b"old"])
-
-    def test_a_script_that_cannot_be_ended_fails_the_liveness_check(self):
-        port = steady_port()
-        client = self.start("--script-time-limit", "200", "--script-undo-limit", "0",
-                            "--http-port", str(port))
-        self.addCleanup(self.server.kill)
-        web = Http(port)
-        with contextlib.closing(web.connection):
-            self.assertEqual(web.ask("GET", "/health/live")[0], 200)
-            client.send("EVAL", WRITE + ENDLESS, 0)
-            wait_until(lambda: web.ask("GET", "/health/live")[0] == 503, "it is not live")
+        for other in (["PING"], ["CLIENT", "SETNAME", "name"]):
+            for command in (["MULTI"], ["SET", "before", 1], other, ["EVAL", WRITE + ENDLESS, 0]):
+                client.call(*command)
+            self.assertRegex(client.raw("EXEC"), b"^-EXECABORT .* script-time-limit")
+            self.assertEqual(client.call("MGET", "before", "k"), [None, b"old"])
 
 
 class ThreeNodes(unittest.TestCase):
@@ -143,8 +133,7 @@ class ThreeNodes(unittest.TestCase):
     def setUp(self):
         self.three.wait_settled()
         self.primary, self.other, self.third = self.three.primary_first("k")
-        self.primary.call("CONFIG", "SET", "busy-reply-threshold", 100, "busy-failover-delay", 100,
-                          "script-undo-limit", "16mb")
+        self.primary.call("CONFIG", "SET", "busy-reply-threshold", 100, "busy-failover-delay", 100)
         self.other.call("SET", "k", "old")
 
     def wait_for(self, node, words, reply):
@@ -172,16 +161,6 @@ class ThreeNodes(unittest.TestCase):
                          "^-ERR .* busy-failover-delay.*were undone")
         self.wait_for(self.third, ("GET", "k"), "old")
         self.assertIs(self.three.primary_of("k"), self.primary)
-
-    def test_the_writes_of_a_deposed_script_are_discarded_even_at_level_one(self):
-        self.primary.call("CONFIG", "SET", "script-undo-limit", 0)
-        with self.primary.client() as caller:
-            caller.call("CONSISTENCY", "WRITE", "ONE")
-            caller.send("EVAL", WRITE + ENDLESS, 1, "k")
-            self.assertRegex(caller.read(60).raw, b"^-(UNCERTAIN|ERR .*discarded)")
-        self.three.wait_agreed(3)
-        for node in self.three.nodes:
-            self.wait_for(node, ("CONSISTENCY", "ONE", "GET", "k"), "old")
 
     def test_a_reader_is_named_and_runs_until_its_caller_leaves(self):
         sha1 = self.other.call("SCRIPT", "LOAD", ENDLESS).decode()

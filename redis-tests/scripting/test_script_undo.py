@@ -25,7 +25,6 @@ class ScriptUndo(ServerTest):
 
     def setUp(self):
         super().setUp()
-        self.client.call("CONFIG", "SET", "script-undo-limit", "64mb")
         self.client.call("SET", "string", "old", "PXAT", 4_000_000_000_000)
         self.client.call("HSET", "hash", *range(2000))
         self.before = self.state()
@@ -91,8 +90,8 @@ class ScriptUndo(ServerTest):
         tracker.call("GET", "later")
         self.client.call("MULTI")
         self.client.call("EVAL", "redis.call('SET', 'string', 'new') " + EXHAUST, 0)
-        self.client.call("SET", "later", 1)
         self.client.ask("EXEC")
+        self.client.call("SET", "later", 1)
         self.assertEqual(tracker.read_push().plain(), [b"invalidate", [b"later"]])
 
     def test_kill_force_undoes_a_script_even_if_it_catches_the_kill(self):
@@ -113,35 +112,26 @@ class ScriptUndo(ServerTest):
         self.assertTrue(caller.read().raw.endswith(UNDONE))
         self.assertEqual(self.state(), self.before)
 
-    def test_past_the_limit_a_script_keeps_its_writes_and_messages(self):
-        subscriber = self.subscribe()
-        for limit, work in (("1kb", "redis.call('DEL', 'hash')"), ("0", ""),
-                            ("1kb", "redis.call('PUBLISH', 'long', ('x'):rep(2000))")):
-            self.client.call("CONFIG", "SET", "script-undo-limit", limit)
-            script = f"redis.call('SET', 'string', ARGV[1]) {work} {EXHAUST}"
-            self.assertRegex(self.client.raw("EVAL", script, 0, work), b"writes were kept")
-            self.assertEqual(self.client.call("GET", "string"), work.encode())
-            self.assertEqual(subscriber.read().plain()[2:], [b"__keyspace@0__:string", b"set"])
-            if work:
-                subscriber.read()
+    def test_kill_force_aborts_the_transaction_of_a_script(self):
+        caller = self.connect()
+        caller.pipeline([("MULTI",), ("SET", "before", 1), ("EVAL", WRITES + ENDLESS, 0)])
+        caller.send("EXEC")
+        wait_until(lambda: self.client.raw("PING").startswith(b"-BUSY"), "the script is busy")
+        self.assertEqual(self.client.call("SCRIPT", "KILL", "FORCE"), b"OK")
+        self.assertRegex(caller.read().raw, b"^-EXECABORT .*Script killed")
+        self.assertEqual(self.state(), self.before)
 
-    def test_past_the_limit_kill_force_is_refused(self):
-        server = start_quoris("--script-undo-limit", "1kb", "--busy-reply-threshold", "20")
-        self.addCleanup(server.kill)
-        with server.client() as caller, server.client() as other:
-            caller.send("EVAL", "redis.call('SET', ARGV[1], 1) " + ENDLESS, 0, "k" * 2000)
-            wait_until(lambda: other.raw("PING").startswith(b"-BUSY"), "the script is busy")
-            self.assertRegex(other.raw("SCRIPT", "KILL", "FORCE"), b"^-UNKILLABLE.*undo-limit")
-
-    def test_the_log_has_the_rest_of_the_transaction_and_nothing_of_the_script(self):
+    def test_the_log_has_nothing_of_a_transaction_whose_script_lacks_memory(self):
         with tempfile.TemporaryDirectory(prefix="quoris-undo-") as folder:
             arguments = (*self.ARGUMENTS, "--dir", folder, "--appendonly", "yes")
             server = start_quoris(*arguments)
             self.addCleanup(server.kill)
             with server.client() as client:
-                client.pipeline([("MULTI",), ("SET", "string", "old"),
-                                 ("EVAL", WRITES + EXHAUST, 0), ("APPEND", "string", "er"),
-                                 ("EXEC",)])
+                replies = client.pipeline([
+                    ("SET", "string", "old"), ("MULTI",), ("SET", "before", 1),
+                    ("EVAL", WRITES + EXHAUST, 0), ("SET", "after", 1), ("EXEC",),
+                    ("APPEND", "string", "er")])
+                self.assertRegex(replies[5].raw, b"^-EXECABORT .* script-memory-limit")
             server.kill()
             server = start_quoris(*arguments)
             self.addCleanup(server.kill)

@@ -37,17 +37,13 @@ class BufferLimits(ClusterTest):
         client.call("CONFIG", "SET", "maxmemory", "300mb")
         self.assertEqual(setting(client, "repl-backlog-size"), 100 * MIB)
 
-    def test_a_small_limit_bounds_script_undo_and_wait_registrations(self):
+    def test_a_small_limit_bounds_wait_registrations(self):
         cluster = self.cluster(1, "--memory-limit", "256mb", "--partitions", "16")
         node, = cluster.nodes
-        client = self.enterContext(node.client())
-        self.assertEqual(setting(client, "script-undo-limit"), 16 * MIB)
         waiter = self.enterContext(node.client())
         waiter.send("BLPOP", *(f"{{queue}}{number:010000}" for number in range(200)), 0)
         wait_until(lambda: budget_part(node, "waits")[0] > MIB / 2, "the keys are registered")
         self.assertLessEqual(budget_part(node, "waits")[0], MIB)
-        client.call("CONFIG", "SET", "maxmemory", "100mb")
-        self.assertEqual(setting(client, "script-undo-limit"), 39 * MIB)
 
     def test_the_reserve_refuses_no_write_and_leaves_room_for_keys_with_a_ttl(self):
         _, client = self.start("--memory-limit", "128mb", "--maxmemory", "96mb", "--save", "",

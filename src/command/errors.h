@@ -67,12 +67,9 @@ inline constexpr std::string_view kScriptHasWritten =
     "either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "
     "command.";
 inline constexpr std::string_view kScriptCannotBeUndone =
-    "UNKILLABLE The script's writes can't be undone: it has exceeded script-undo-limit or called "
-    "an administrative command. Wait for it to end, or use SHUTDOWN NOSAVE.";
+    "UNKILLABLE The script's writes can't be undone. Wait for it to end, or use SHUTDOWN NOSAVE.";
 // Appended to the error of a script that was killed or ran out of memory.
 inline constexpr std::string_view kScriptWritesUndone = " (its writes were undone)";
-inline constexpr std::string_view kScriptWritesKept =
-    " (its writes were kept: see script-undo-limit)";
 inline constexpr std::string_view kNoScriptRuns = "NOTBUSY No scripts in execution right now.";
 inline constexpr std::string_view kBadScriptFlush =
     "ERR SCRIPT FLUSH only support SYNC|ASYNC option";

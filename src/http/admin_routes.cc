@@ -104,7 +104,7 @@ Outcome show_page(Call& /*call*/) {
   return response;
 }
 
-Outcome tell_live(Call& call) { return health(call.not_live); }
+Outcome tell_live(Call& /*call*/) { return health(""); }
 
 // HAProxy takes only 404 to mean "send no new clients, but keep the present ones".
 Outcome tell_ready(Call& call) {

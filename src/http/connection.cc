@@ -192,7 +192,6 @@ void Connection::run_request() {
       !take_memory(memory_to_parse(request.body)))
     return;
   Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
-  if (found_.route->begin == &tell_live) call.not_live = port_.probe_liveness();
   if (found_.route->begin == &tell_ready) {
     call.unready = port_.probe_readiness();
     call.is_stopping = port_.facts().is_stopping;

@@ -78,7 +78,6 @@ struct Call {
   std::string_view query;  // behind the '?', as it was sent
   std::string rest;        // of the path, behind the route's own; decoded
   // Why a health check fails. Each is set only for its own route.
-  std::string not_live{};
   std::string unready{};
   std::string stop_obstacle{};
   bool is_stopping = false;

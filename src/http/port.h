@@ -47,7 +47,6 @@ class Port final : public StreamAcceptor, public TurnHandler {
       return false;
     };
     // Each returns why its health check fails, or an empty string.
-    std::function<std::string()> probe_liveness = [] { return std::string(); };
     std::function<std::string()> probe_readiness = [] { return std::string(); };
     std::function<std::string()> probe_stop = [] { return std::string(); };
     // Tells the size of the body that waits for a session of `clients`, and asks for more memory.
@@ -81,8 +80,6 @@ class Port final : public StreamAcceptor, public TurnHandler {
   [[nodiscard]] bool is_password_prefix(std::string_view text) const {
     return parts_.is_password_prefix(text);
   }
-
-  [[nodiscard]] std::string probe_liveness() const { return parts_.probe_liveness(); }
 
   [[nodiscard]] std::string probe_readiness() const { return parts_.probe_readiness(); }
 

@@ -25,11 +25,6 @@ bool is_silent_or_stopping(const member::Member& cluster, NodeNumber peer) {
 
 }  // namespace
 
-std::string why_not_live(MonitoringParts& node) {
-  const ScriptRun* const script = node.exec.scripts().running();
-  return script != nullptr && script->is_stuck() ? "a script has passed script-time-limit" : "";
-}
-
 std::string why_not_ready(MonitoringParts& node) {
   const RaisedConditions found = node_conditions(node);
   for (const auto& [condition, detail] : found.all()) {

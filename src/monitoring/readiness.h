@@ -7,9 +7,6 @@ namespace quoris::server {
 
 struct MonitoringParts;
 
-// Whether the node can serve again without a restart.
-[[nodiscard]] std::string why_not_live(MonitoringParts& node);
-
 // Whether load balancers should send clients to this node, and whether a rolling update may take
 // the next node away.
 [[nodiscard]] std::string why_not_ready(MonitoringParts& node);

@@ -17,7 +17,6 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
                    const server::Rights& rights = node.exec().rights();
                    return !rights.needs_no_password() && rights.find(text) == nullptr;
                  },
-             .probe_liveness = [&node] { return server::why_not_live(node.modules()); },
              .probe_readiness =
                  [&node] {
                    node.runtime().drain().note_probe();

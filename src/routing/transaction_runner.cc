@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/field_codec.h"
@@ -176,7 +175,7 @@ void TransactionRunner::begin_run(Run run) {
   run_.is_speculative = std::move(run.is_speculative);
   run_.was_killed = false;
   exec_.set_sequenced(&run_);
-  start_ = exec_.undo().begin(std::numeric_limits<size_t>::max());
+  start_ = exec_.undo().begin();
   marks_.clear();
   reports_.drop_all();
   exec_.dispatcher().reporter().hold_in(&reports_);

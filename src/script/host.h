@@ -44,10 +44,8 @@ class Host {
   static constexpr int kStepsMax = 2'000;
   [[nodiscard]] virtual int interrupt() = 0;
 
-  // These return the error of a script that interrupt() has ended, or that was refused memory.
+  // Returns the error of a script that interrupt() has ended.
   [[nodiscard]] virtual std::string_view kill_error() const { return kKilledError; }
-
-  [[nodiscard]] virtual std::string_view memory_error() const { return kNoMemoryForCommand; }
 
   // Called when the script has ended with an error, before the reply is written. Returns a remark
   // to append to that error, if any.

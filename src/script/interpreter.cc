@@ -259,7 +259,7 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
   if (!ask_guard(*context_, need_of_error(lua_))) {
     Host& host = *context_->host;
     const std::string_view remark = host.on_failure(true);
-    return reply.error(fmt::format("{} script: {}{}", host.memory_error(), name, remark));
+    return reply.error(fmt::format("{} script: {}{}", kNoMemoryForCommand, name, remark));
   }
   if (lua_istable(lua_, -1) == 0) {
     // No room for the table of an error, or for the call that would make it.

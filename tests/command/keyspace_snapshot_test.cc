@@ -91,7 +91,7 @@ TEST_CASE("keyspace snapshot: commands and replicated changes don't show in it",
       for (int i = 0; i < 30; ++i) {
         for (auto steps = draw.below(4); steps > 0; --steps) live.step(raw(bench.db));
         const size_t logged = log.open_batch().size();
-        if (draw.one_in(5)) undo.begin(SIZE_MAX);
+        if (draw.one_in(5)) undo.begin();
         run_random_command(bench, draw);
         if (!undo.is_active()) continue;
         undo.roll_back(store::UndoLog::kStart);

@@ -158,12 +158,12 @@ TEST_CASE("renames: a long string stays where it is through RENAME, MOVE and the
   }
 
   store::UndoLog undo(bench.store);
-  undo.begin(size_t{1} << 10);
+  undo.begin();
   primary.outbox.begin();
   bench.db = DbIndex{1};
   CHECK(bench("RENAME longer-name b") == "+OK");
   CHECK(bench("MOVE b 2") == ":1");
-  REQUIRE(undo.is_active());
+  REQUIRE(undo.memory() < 1024);
   undo.roll_back(store::UndoLog::kStart);
   CHECK(bytes_in(bench.store, 1, "longer-name") == at_primary);
   CHECK(testing::difference(bench.store, primary.replica).value_or("").empty());

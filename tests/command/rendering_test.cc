@@ -153,7 +153,7 @@ std::string_view run_random_write(Pair& pair, Draw& draw) {
 
 void run_undone_writes(Pair& pair, Draw& draw) {
   store::UndoLog undo(pair.source.store);
-  undo.begin(size_t{1} << 30);
+  undo.begin();
   const store::CommandText::Mark mark = pair.outbox.open_text().mark();
   for (int i = 0; i < 3; ++i) {
     run_random_write(pair, draw);

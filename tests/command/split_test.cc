@@ -162,7 +162,7 @@ class Node : Relocator {
   void roll_back_commands() {
     store::UndoLog undo(bench.store);
     const size_t logged = log.open_batch().size();
-    undo.begin(SIZE_MAX);
+    undo.begin();
     const store::UndoLog::Savepoint savepoint = undo.savepoint();
     run_commands();
     undo.roll_back(savepoint);

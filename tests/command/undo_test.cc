@@ -22,8 +22,6 @@ using testing::Bench;
 using testing::Draw;
 using testing::write_generators;
 
-constexpr size_t kNoLimit = SIZE_MAX;
-
 // Describes everything that a rollback restores, and checks the memory accounting on the way.
 std::string state_of(store::Store& store) {
   std::string state;
@@ -80,10 +78,9 @@ class Run {
   void run_round() {
     fill();
     run_commands();
-    const bool is_limited = draw_.one_in(6);
-    undo_.begin(is_limited ? draw_.below(1500) : kNoLimit);
+    undo_.begin();
+    if (draw_.one_in(2)) undo_.begin_guard([](size_t /*bytes*/) { return true; });
     run_nested(0);
-    REQUIRE((is_limited || undo_.is_active()));
     undo_.commit();
     REQUIRE(undo_.memory() == 0);
     bench_.store.free_some(10);
@@ -113,7 +110,6 @@ class Run {
  private:
   // Runs commands behind a savepoint, some of them behind further ones, and mostly rolls back.
   void run_nested(int depth) {
-    if (!undo_.is_active()) return;
     const std::string before = state_of(bench_.store);
     const size_t mutations = log_.open_batch().size();
     const size_t writers = writers_.size();
@@ -121,7 +117,7 @@ class Run {
     run_commands();
     if (depth < 2 && draw_.one_in(3)) run_nested(depth + 1);
     run_commands();
-    if (!undo_.is_active() || draw_.one_in(5)) return;
+    if (draw_.one_in(5)) return;
     undo_.roll_back(savepoint);
     log_.truncate(mutations);
     std::string names;
@@ -213,7 +209,7 @@ class LargeValues {
 TEST_CASE("undo: a change of a large value costs what it touches", "[command]") {
   LargeValues values;
   const std::string before = state_of(values.bench.store);
-  values.undo.begin(2000);
+  values.undo.begin();
   for (const char* line :
        {"HSET hash m7 x m7 y new z", "HPEXPIRE hash 100 FIELDS 1 m8", "SPOP set 2",
         "ZADD zset 5 m3 0 m3", "ZPOPMIN zset 2", "LPOP list 3", "LSET list 900 x",
@@ -222,7 +218,7 @@ TEST_CASE("undo: a change of a large value costs what it touches", "[command]") 
         "RENAME zset other", "MOVE hash 1", "SWAPDB 0 1"}) {
     CAPTURE(line);
     REQUIRE(!values.bench(line).starts_with('-'));
-    REQUIRE(values.undo.is_active());
+    REQUIRE(values.undo.memory() <= 2000);
   }
   values.undo.roll_back(UndoLog::kStart);
   REQUIRE((state_of(values.bench.store) == before));
@@ -236,7 +232,7 @@ TEST_CASE("undo: SWAPDB within a partition is reverted with the version of every
   bench("SET moved away");
   bench("MOVE moved 1");
   const std::string before = state_of(bench.store);
-  values.undo.begin(kNoLimit);
+  values.undo.begin();
   bench("SET fresh value");
   store::Writer(bench.store, bench.db, bench.stats, bench.rng, bench.now_ms, {})
       .swap_in_partition(DbIndex{1});
@@ -245,21 +241,21 @@ TEST_CASE("undo: SWAPDB within a partition is reverted with the version of every
   REQUIRE((state_of(bench.store) == before));
 }
 
-TEST_CASE("undo: a change that exceeds the limit is made, and ends the log", "[command]") {
+TEST_CASE("undo: a log whose guard refuses can still be rolled back", "[command]") {
   LargeValues values;
-  const auto run_beyond_limit = [&values](std::string_view line, std::string_view check) {
-    values.undo.begin(1000);
+  values.bench.run({"HSET", "hash", "large", std::string(size_t{2} << 20, 'x')});
+  const std::string before = state_of(values.bench.store);
+  values.undo.begin();
+  values.undo.begin_guard([](size_t /*bytes*/) { return false; });
+  for (const char* line :
+       {"HDEL hash large", "LTRIM list 0 4", "ZREMRANGEBYRANK zset 5 -1", "SPOP set 1995",
+        "XTRIM stream MAXLEN 5", "SET string short", "FLUSHALL"}) {
+    CAPTURE(line);
     values.bench(line);
-    CHECK(!values.undo.is_active());
-    CHECK(values.undo.memory() == 0);
-    return values.bench(check);
-  };
-  CHECK(run_beyond_limit("LTRIM list 0 4", "LLEN list") == ":5");
-  CHECK(run_beyond_limit("ZREMRANGEBYRANK zset 5 -1", "ZCARD zset") == ":5");
-  CHECK(run_beyond_limit("SPOP set 1995", "SCARD set") == ":5");
-  CHECK(run_beyond_limit("XTRIM stream MAXLEN 5", "XLEN stream") == ":5");
-  CHECK(run_beyond_limit("SET string short", "STRLEN string") == ":5");
-  CHECK(run_beyond_limit("FLUSHALL", "DBSIZE") == ":0");
+    CHECK(values.undo.is_refused());
+  }
+  values.undo.roll_back(UndoLog::kStart);
+  REQUIRE((state_of(values.bench.store) == before));
 }
 
 TEST_CASE("undo: a small value is saved once, and a command without effect saves nothing",
@@ -267,7 +263,7 @@ TEST_CASE("undo: a small value is saved once, and a command without effect saves
   Bench bench;
   UndoLog undo(bench.store);
   bench("SADD set 1 2 3");
-  undo.begin(kNoLimit);
+  undo.begin();
   bench("SADD set 1");
   bench("SREM set 9");
   CHECK(undo.memory() == 0);
@@ -284,7 +280,7 @@ TEST_CASE("undo: restored keys and fields are found by active expiry", "[command
   bench("SET key value PX 1000");
   bench("HSETEX hash PX 1000 FIELDS 1 field value");
   UndoLog undo(bench.store);
-  undo.begin(kNoLimit);
+  undo.begin();
   for (const char* line : {"PERSIST key", "HPERSIST hash FIELDS 1 field", "DEL key hash"}) {
     bench(line);
   }
@@ -313,7 +309,7 @@ TEST_CASE("undo: blocked clients are woken at the commit, and only for what stay
     writer.swap_with(other_db);
   };
   UndoLog undo(bench.store);
-  undo.begin(kNoLimit);
+  undo.begin();
   push_and_swap("kept", DbIndex{1});
   const UndoLog::Savepoint savepoint = undo.savepoint();
   push_and_swap("undone", DbIndex{2});

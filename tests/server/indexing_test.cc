@@ -171,7 +171,7 @@ TEST_CASE("indexing: an undone change leaves the index as it was", "[server]") {
   UndoScope& undo = run.node.node().exec().undo();
   store::Outbox& outbox = run.node.node().storage().outbox();
   outbox.begin();
-  const UndoScope::Savepoint start = undo.begin(1 << 20);
+  const UndoScope::Savepoint start = undo.begin();
   store::Writer writer = run.node.node().exec().writer(DbIndex{0});
   writer.remove(writer.keyspace().hashed("d:1"));
   run.indexing().end_turn();

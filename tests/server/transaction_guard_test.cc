@@ -89,18 +89,58 @@ TEST_CASE("transaction guard: other errors stop nothing, but a script can't catc
   CHECK(small.has_balance("98"));
 }
 
-TEST_CASE("transaction guard: a dry run precedes what can't be undone", "[guard]") {
-  fails_with("server: an irreversible MULTI has no dry run");
+TEST_CASE("transaction guard: what can't be undone waits for what can abort", "[guard]") {
+  fails_with("server: a MULTI runs what can't be undone before it can abort");
   SmallNode small;
-  CHECK(small.exec({"DECR balance", "CLIENT SETNAME a", kTooLarge}) == kAborted);
-  CHECK(small.client.ask({"CLIENT", "GETNAME"}) == "$-1\r\n");
-  CHECK(small.exec({"DECR balance", "CLIENT SETNAME a", "SELECT 1", "APPEND k v"}) ==
-        "*4\r\n:99\r\n+OK\r\n+OK\r\n:1\r\n");
+  constexpr std::string_view kTooLargeScript = "EVAL \"redis.call('SETBIT', 'large', 4e8, 1)\" 0";
+  for (const char* local : {"CLIENT SETNAME a", "CONFIG GET port", "SCRIPT LOAD return"}) {
+    CAPTURE(local);
+    REQUIRE(small.exec({"DECR balance", local, kTooLarge}) == kAborted);
+    REQUIRE(small.exec({"DECR balance", local, kTooLargeScript}) == kAborted);
+  }
+  REQUIRE(small.client.ask({"CLIENT", "GETNAME"}) == "$-1\r\n");
+  CHECK(small.exec({"DECR balance", "CLIENT SETNAME a", "SELECT 1", "CLIENT GETNAME", "APPEND k v",
+                    "CLIENT SETNAME b", "EXISTS k"}) ==
+        "*7\r\n:99\r\n+OK\r\n+OK\r\n$1\r\na\r\n:1\r\n+OK\r\n:1\r\n");
   CHECK(small.mutations == 2);
-  CHECK_THAT(small.client.ask({"INFO", "commandstats"}), Catch::Contains("cmdstat_decr:calls=1,"));
-  // Once it has begun, it finishes even beyond maxmemory.
-  CHECK(small.exec({"CONFIG SET maxmemory 2mb", "SETRANGE k 3000000 x"}) ==
-        "*2\r\n+OK\r\n:3000001\r\n");
+  CHECK(small.exec({"CLIENT REPLY OFF", "APPEND k v", "CLIENT REPLY ON", "APPEND k v"}) ==
+        "*4\r\n+OK\r\n:3\r\n");
+}
+
+TEST_CASE("transaction guard: an abort restores the functions", "[guard]") {
+  SmallNode small;
+  constexpr std::string_view kLoad =
+      R"lua(FUNCTION LOAD "#!lua name=a\nredis.register_function('f', function() return 7 end)")lua";
+  CHECK(small.exec({kLoad, kTooLarge}) == kAborted);
+  CHECK(small.client.ask({"FUNCTION", "LIST"}) == "*0\r\n");
+  CHECK(small.exec({kLoad, "FCALL f 0"}) == "*2\r\n$1\r\na\r\n:7\r\n");
+  CHECK(small.exec({"FUNCTION FLUSH", kTooLarge}) == kAborted);
+  CHECK(small.client.ask({"FCALL", "f", "0"}) == ":7\r\n");
+}
+
+TEST_CASE("transaction guard: a script whose undo does not fit is undone", "[guard]") {
+  fails_with("scripts: a script goes on without its undo log");
+  SmallNode small;
+  small.client.ask({"HSET", "hash", "a", "1", "large", std::string(1'500'000, 'x')});
+  small.push_megabytes(8);
+  small.exhaust(1 << 20);
+  constexpr std::string_view kScript =
+      "redis.call('DECR', 'balance') return redis.pcall(unpack(ARGV))";
+  REQUIRE_THAT(small.client.ask({"EVAL", kScript, "0", "HDEL", "hash", "large"}),
+               Catch::StartsWith("-OOM") && Catch::Contains("its writes were undone"));
+  CHECK(small.has_balance("100"));
+  CHECK(small.client.ask({"HLEN", "hash"}) == ":2\r\n");
+  // Deleted keys need no further memory.
+  CHECK(small.client.ask({"EVAL", kScript, "0", "DEL", "list"}) == ":1\r\n");
+}
+
+TEST_CASE("transaction guard: a range that is too large to log aborts", "[guard]") {
+  SmallNode small;
+  for (const char letter : {'a', 'b', 'c'})
+    small.client.ask({"ZADD", "zset", "0", std::string(1 << 20, letter)});
+  small.exhaust();
+  CHECK(small.exec({"DECR balance", "ZREMRANGEBYRANK zset 0 1", "INCR other"}) == kAborted);
+  CHECK(small.has_balance("100"));
 }
 
 TEST_CASE("transaction guard: a reply that does not fit aborts only if its data would be lost",
@@ -133,7 +173,7 @@ TEST_CASE("transaction guard: deleted and trimmed data is undone without a copy"
 }
 
 TEST_CASE("transaction guard: a change whose undo does not fit aborts", "[guard]") {
-  fails_with("store: a guarded undo log commits early");
+  fails_with("store: an undo log ignores its guard");
   SmallNode small;
   const std::string large(1'500'000, 'x');
   small.client.ask({"RPUSH", "list", large, "a"});
@@ -155,7 +195,7 @@ TEST_CASE("transaction guard: a change whose undo does not fit aborts", "[guard]
     CAPTURE(change);
     small.exhaust();
     REQUIRE(small.exec({"DECR balance", change, "APPEND k v"}) == kAborted);
-    if (*change != 'E') CHECK(small.exec({"CLIENT ID", change, "APPEND k v"}) == kAborted);
+    CHECK(small.exec({"CLIENT ID", change, "APPEND k v"}) == kAborted);
     small.exhaust(12 << 20);
     CHECK(small.exec({"DECR balance", change, kTooLarge}) == kAborted);
     REQUIRE(state() == before);
@@ -175,11 +215,8 @@ TEST_CASE("transaction guard: a command can't take the memory of later ones", "[
   small.client.ask({"SETRANGE", "first", "5500000", "x"});
   small.client.ask({"SET", "second", std::string(3 << 20, 'x')});
   REQUIRE(small.client.ask({"EXEC"}) == kAborted);
-  // The script is not in the dry run, so it is the one to be refused.
-  CHECK(small
-            .exec({"CLIENT ID", "EVAL \"redis.call('SETRANGE', 'first', 5e6, 'x')\" 0",
-                   "SETRANGE second 5000000 x"})
-            .starts_with("*3"));
+  CHECK(small.exec({"CLIENT ID", "EVAL \"redis.call('SETRANGE', 'first', 5e6, 'x')\" 0",
+                    "SETRANGE second 5000000 x"}) == kAborted);
   CHECK(small.client.ask({"EXISTS", "first", "second"}) == ":0\r\n");
   CHECK(small.node.node().storage().budget().promised() == 0);
 }

@@ -219,7 +219,7 @@ TEST_CASE("conformance: a rollback restores the value, also under a snapshot", "
       const std::vector<uint64_t> hashes = hashes_of(subject.node);
       const size_t logged = subject.log.mutations.size();
       store::UndoLog undo(subject.node.store);
-      undo.begin(SIZE_MAX);
+      undo.begin();
       subject.change(30);
       const std::vector<uint64_t> hashes_between = hashes_of(subject.node);
       const store::UndoLog::Savepoint savepoint = undo.savepoint();
@@ -239,10 +239,10 @@ TEST_CASE("conformance: a rollback restores the value, also under a snapshot", "
   });
 }
 
-TEST_CASE("conformance: changes stay when the undo log reaches its limit", "[types]") {
+TEST_CASE("conformance: changes stay when the undo log commits", "[types]") {
   for_each_subject([](Subject& subject) {
     store::UndoLog undo(subject.node.store);
-    undo.begin(300);
+    undo.begin();
     subject.change(100);
     undo.commit();
     subject.check_log();

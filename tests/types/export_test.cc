@@ -38,7 +38,7 @@ void run_and_undo(Bench& node, bool is_announced, const Changes& changes) {
   store::ChangeObserver* const observer = node.store.change_observer();
   if (!is_announced) node.store.set_change_observer(nullptr);
   store::UndoLog undo(node.store);
-  undo.begin(SIZE_MAX);
+  undo.begin();
   changes();
   undo.roll_back(store::UndoLog::kStart);
   undo.commit();

@@ -65,8 +65,8 @@ bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
   TransactionMemory& transaction = parts_.exec.transaction_memory();
-  const bool fits = (transaction.must_finish || can_keep(need.kept)) && can_allocate(need);
-  if (fits && (transaction.must_finish || can_replicate(need))) return true;
+  const bool fits = can_keep(need.kept) && can_allocate(need);
+  if (fits && can_replicate(need)) return true;
   ++transaction.refusals;
   parts_.storage.memory_incidents().report(
       MemoryAction::refused, parts_.caller, parts_.command.full_name,
@@ -78,8 +78,6 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   if (!has_room(peak_of(need)) && !evict_for(need) && !parts_.storage.budget().take(peak_of(need)))
     return false;
-  uint64_t& heap_peak = parts_.exec.transaction_memory().heap_peak;
-  heap_peak = std::max(heap_peak, parts_.storage.used_memory() + peak_of(need));
   parts_.storage.budget().release_free_pages_for(need.allocated);
   return true;
 }
@@ -183,7 +181,9 @@ void CommandMemory::replace_reply() {
   roll_back();
   const bool has_written = parts_.command.has(command::write) &&
                            parts_.runtime.stats().keyspace.changes != changes_before_;
-  if (!has_written) ++parts_.exec.transaction_memory().refusals;
+  // The error would end a script halfway.
+  if (!has_written || parts_.exec.scripts().is_running())
+    ++parts_.exec.transaction_memory().refusals;
   parts_.reply.error(has_written ? kReplyDropped : kNoMemoryForCommand);
   parts_.storage.memory_incidents().report(
       MemoryAction::refused, parts_.caller, parts_.command.full_name,

@@ -148,9 +148,7 @@ void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
     if (!caller.may_redirect) [[likely]]
       return work();
     UndoScope& undo = exec_.undo();
-    const SettingValues& values = runtime_.values();
-    const UndoScope::Savepoint start = undo.begin(affordable_undo_limit(
-        storage_.budget(), std::max(values.script_undo_limit, values.transaction_size_limit)));
+    const UndoScope::Savepoint start = undo.begin();
     reporter_.hold_in(&redirectable_);
     work();
     reporter_.hold_in(nullptr);

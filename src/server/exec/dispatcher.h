@@ -116,12 +116,6 @@ class Dispatcher {
   void call_queued(Caller& caller, const command::Command& command,
                    std::span<const std::string_view> arguments, resp::ReplyWriter& reply);
 
-  // Runs a data command without statistics, logs, monitors and tracking, for a dry run.
-  void run_unreported(Caller& caller, const command::Command& command,
-                      std::span<const std::string_view> arguments, resp::ReplyWriter& reply) {
-    run_data(caller, command, arguments, {}, reply, nullptr);
-  }
-
   // Runs a command of a blocked session again, as a batch of its own. False: it waits on, and
   // nothing was replied. REQUIRES: no command runs.
   [[nodiscard]] bool run_again(Session& session, const Rerun& rerun);

@@ -14,55 +14,23 @@ constexpr auto kInertInQueue = std::to_array<std::string_view>(
      "ping",    "pttl", "scard",  "sismember", "strlen",  "time",     "ttl",   "type",
      "unwatch", "xlen", "zcard",  "zcount",    "zrank",   "zrevrank", "zscore"});
 
-constexpr auto kPlainWritesInQueue = std::to_array<std::string_view>({"decr",
-                                                                      "decrby",
-                                                                      "del",
-                                                                      "expire",
-                                                                      "expireat",
-                                                                      "flushall",
-                                                                      "flushdb",
-                                                                      "hdel",
-                                                                      "hincrby",
-                                                                      "hincrbyfloat",
-                                                                      "hmset",
-                                                                      "hset",
-                                                                      "hsetnx",
-                                                                      "incr",
-                                                                      "incrby",
-                                                                      "incrbyfloat",
-                                                                      "lpush",
-                                                                      "lrem",
-                                                                      "lset",
-                                                                      "ltrim",
-                                                                      "mset",
-                                                                      "msetnx",
-                                                                      "persist",
-                                                                      "pexpire",
-                                                                      "pexpireat",
-                                                                      "pfadd",
-                                                                      "psetex",
-                                                                      "publish",
-                                                                      "rpush",
-                                                                      "sadd",
-                                                                      "select",
-                                                                      "setex",
-                                                                      "setnx",
-                                                                      "smove",
-                                                                      "spublish",
-                                                                      "srem",
-                                                                      "swapdb",
-                                                                      "unlink",
-                                                                      "xack",
-                                                                      "xadd",
-                                                                      "xdel",
-                                                                      "xtrim",
-                                                                      "zadd",
-                                                                      "zincrby",
-                                                                      "zrem",
-                                                                      "zremrangebyrank",
-                                                                      "zremrangebyscore"});
+// These commands about the node keep their place, because they read data or later commands depend
+// on them. An abort may leave their changes to the script cache.
+constexpr auto kInPlaceInQueue = std::to_array<std::string_view>(
+    {"client|caching", "function|dump", "function|list", "memory|usage", "script|exists",
+     "script|flush", "script|load"});
+
+constexpr auto kPlainWritesInQueue = std::to_array<std::string_view>(
+    {"decr",   "decrby",      "del",          "expire",    "expireat", "flushall", "flushdb",
+     "hdel",   "hincrby",     "hincrbyfloat", "hmset",     "hset",     "hsetnx",   "incr",
+     "incrby", "incrbyfloat", "lpush",        "lrem",      "lset",     "ltrim",    "mset",
+     "msetnx", "persist",     "pexpire",      "pexpireat", "pfadd",    "psetex",   "publish",
+     "rpush",  "sadd",        "select",       "setex",     "setnx",    "smove",    "spublish",
+     "srem",   "swapdb",      "unlink",       "xack",      "xadd",     "xdel",     "xtrim",
+     "zadd",   "zincrby",     "zrem"});
 
 static_assert(std::ranges::is_sorted(kInertInQueue));
+static_assert(std::ranges::is_sorted(kInPlaceInQueue));
 static_assert(std::ranges::is_sorted(kPlainWritesInQueue));
 
 QueuedKind queued_kind_of(const command::Command& command) {
@@ -70,11 +38,17 @@ QueuedKind queued_kind_of(const command::Command& command) {
   if (name == "set") return QueuedKind::set;
   if (std::ranges::binary_search(kInertInQueue, name)) return QueuedKind::inert;
   if (std::ranges::binary_search(kPlainWritesInQueue, name)) return QueuedKind::plain_write;
+  if (std::ranges::binary_search(kInPlaceInQueue, name)) return QueuedKind::inert;
+  if (changes_functions(command)) return QueuedKind::refusable;
   if (command.spec->handler == nullptr) return QueuedKind::irreversible;
   return command.may_change_data() ? QueuedKind::refusable : QueuedKind::read;
 }
 
 }  // namespace
+
+bool changes_functions(const command::Command& command) {
+  return command.has(command::write) && command.full_name.starts_with("function|");
+}
 
 TransactionMemory::TransactionMemory(const command::CommandTable& commands)
     : kinds_(commands.size()) {

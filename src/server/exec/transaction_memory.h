@@ -11,13 +11,15 @@
 namespace quoris::server {
 
 enum class QueuedKind : uint8_t {
-  inert,         // has no effect, and is never refused
+  inert,         // has no effect that an abort must undo
   read,          // its reply may not fit
   plain_write,   // has an effect that can be undone, and is never refused
   set,           // SET: a plain write, unless it has the GET option
   refusable,     // a write or script that may lack memory
   irreversible,  // a command about the node or the connection
 };
+
+[[nodiscard]] bool changes_functions(const command::Command& command);
 
 class TransactionMemory {
  public:
@@ -30,17 +32,11 @@ class TransactionMemory {
   // Counts the times that a running command has been denied memory.
   uint64_t refusals = 0;
 
-  // The running transaction can't be undone. As in Redis, its writes may exceed `maxmemory`.
-  bool must_finish = false;
-
-  // The largest heap that was granted to a command. A dry run resets it.
-  uint64_t heap_peak = 0;
-
   // The bytes of the open batch whose copy the running transaction has promised.
   uint64_t promised_batch = 0;
 
-  // The error of a script that a time limit has ended, which aborts its transaction too.
-  std::string_view script_timeout;
+  // The error of a script that a limit or KILL FORCE has ended. That counts as a refusal.
+  std::string_view script_error;
 
  private:
   std::vector<QueuedKind> kinds_;

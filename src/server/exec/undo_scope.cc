@@ -10,9 +10,9 @@ namespace quoris::server {
 UndoScope::UndoScope(Runtime& runtime, Storage& storage, Exec& exec)
     : runtime_(runtime), storage_(storage), exec_(exec), log_(storage.store()) {}
 
-UndoScope::Savepoint UndoScope::begin(size_t memory_max) {
+UndoScope::Savepoint UndoScope::begin() {
   QUORIS_ASSERT(storage_.outbox().is_open());
-  log_.begin(memory_max);
+  log_.begin();
   exec_.pubsub().hold();
   return savepoint();
 }
@@ -39,9 +39,7 @@ void UndoScope::roll_back(const Savepoint& savepoint) {
 
 size_t UndoScope::memory() const { return log_.memory() + exec_.pubsub().held_memory(); }
 
-void UndoScope::enforce_limit() {
-  if (!is_active() || !log_.admit(exec_.pubsub().held_memory())) commit();
-}
+void UndoScope::admit_messages() { log_.admit(exec_.pubsub().held_memory()); }
 
 void UndoScope::commit() {
   log_.commit();

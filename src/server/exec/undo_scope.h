@@ -3,9 +3,6 @@
 // Until the commit, their mutations wait in the open batch of the outbox, messages and keyspace
 // events in PubSub, and wake-ups of blocked clients in the undo log. A rollback drops all of them.
 // MONITOR, command statistics and invalidations of client-side caches are not held back.
-//
-// Limit: when the undo log and the held messages exceed `memory_max`, the scope commits, unless
-// it is guarded.
 #pragma once
 
 #include <cstddef>
@@ -34,7 +31,7 @@ class UndoScope {
   UndoScope(Runtime& runtime, Storage& storage, Exec& exec);
 
   // Returns the savepoint of the start. REQUIRES: a batch of the outbox is open until commit().
-  [[nodiscard]] Savepoint begin(size_t memory_max);
+  [[nodiscard]] Savepoint begin();
 
   [[nodiscard]] bool is_active() const { return log_.is_active(); }
 
@@ -47,13 +44,15 @@ class UndoScope {
 
   void end_guard() { log_.end_guard(); }
 
+  [[nodiscard]] bool is_guarded() const { return log_.is_guarded(); }
+
   [[nodiscard]] bool is_refused() const { return log_.is_refused(); }
 
-  // The bytes that count against the limit.
+  // The bytes of the undo log and the held messages.
   [[nodiscard]] size_t memory() const;
 
-  // Call this after each command.
-  void enforce_limit();
+  // Asks the guard for the held messages. Call this after each command.
+  void admit_messages();
 
   // Keeps and releases all that was not rolled back. Does nothing if the scope has ended.
   void commit();

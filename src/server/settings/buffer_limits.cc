@@ -81,7 +81,6 @@ void derive_memory_defaults(SettingValues& values,
   const uint64_t headroom = headroom_of(values);
   derive("repl-backlog-size", &SettingValues::repl_backlog_size, headroom / 16);
   derive("replication-buffer-limit", &SettingValues::replication_buffer_limit, headroom / 8);
-  derive("script-undo-limit", &SettingValues::script_undo_limit, spare_memory(values) / 4);
   const uint64_t waste = values.maxmemory == 0 ? kHeadroomMax : spare_memory(values) / 10;
   const auto percent = static_cast<int64_t>(100 * waste / std::max<uint64_t>(values.maxmemory, 1));
   derive("active-defrag-ignore-bytes", &SettingValues::active_defrag_ignore_bytes, waste);

@@ -199,7 +199,7 @@ struct SettingValues {
   AtomicCommands atomic_multi_key_commands = AtomicCommands::writes;
   bool strict_order = false;
   bool replica_reads = true;
-  uint64_t script_undo_limit = 64 * kMiB;  // 0: scripts are never undone
+  uint64_t script_undo_limit = 64 * kMiB;  // ignored
   bool lazyfree_lazy_user_del = false;
   bool lazyfree_lazy_user_flush = false;
   bool lazyfree_lazy_eviction = false;

@@ -386,14 +386,13 @@ constexpr SettingRow kRows[] = {
      .help =
          "In a cluster, a script is ended this many milliseconds after `busy-reply-threshold` if "
          "it has written and keys have three replicas, or if it has not written and its caller has "
-         "disconnected. If its writes can't be undone, its node is failed over first. 0: never."},
+         "disconnected. 0: never."},
     {.name = "script-time-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,
      .kind = Integer{.field = &V::script_time_limit_ms, .low = 0, .high = kInt64Max},
      .help = "Milliseconds after which a script or function is ended, and its writes are undone. "
-             "If they can't be undone, and `busy-failover-delay` won't fail the node over, the "
-             "script runs on and `/health/live` fails. 0: no limit."},
+             "0: no limit."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,
@@ -409,11 +408,7 @@ constexpr SettingRow kRows[] = {
      .kind =
          MemorySize{
              .field = &V::script_undo_limit, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
-     .help =
-         "Memory for undoing a running script: the data that it has overwritten or deleted, and "
-         "the messages that it has published. A script that needs more runs on, but can no "
-         "longer be undone. 0: scripts are never undone. The memory budget may lower the "
-         "default."},
+     .help = "Accepted for compatibility, and ignored: a script can always be undone."},
     {.name = "lazyfree-lazy-user-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_del},

@@ -56,26 +56,23 @@ void clear_undo_buffer(Buffer& buffer) {
 
 // --- begin and commit ---------------------------------------------------------------------------
 
-void UndoLog::begin(size_t memory_max) {
+void UndoLog::begin() {
   QUORIS_ASSERT(store_.undo_log_ == nullptr);
   store_.undo_log_ = this;
-  memory_max_ = memory_max;
-  counts_detached_ = true;
   savepoint_version_ = store_.versions().last();
 }
 
 void UndoLog::begin_guard(Guard guard) {
   QUORIS_ASSERT(is_active());
   guard_ = std::move(guard);
-  counts_detached_ = false;  // detached values need no new memory
-  unguarded_max_ = std::exchange(memory_max_, memory() + kUnaskedUndoBytes);
+  allowed_ = memory() + kUnaskedUndoBytes;
 }
 
 void UndoLog::end_guard() {
   if (!is_guarded()) return;
   guard_ = nullptr;
   is_refused_ = false;
-  memory_max_ = std::max(memory_max_, unguarded_max_);
+  allowed_ = SIZE_MAX;
 }
 
 UndoLog::Savepoint UndoLog::savepoint() {
@@ -123,39 +120,27 @@ void UndoLog::free_detached() {
   clear_undo_buffer(detached_);
   clear_undo_buffer(flushed_);
   clear_undo_buffer(cuts_);
-  detached_memory_ = 0;
 }
 
 // --- records ------------------------------------------------------------------------------------
 
-bool UndoLog::admit(size_t bytes) {
-  if (memory() + bytes <= memory_max_) [[likely]]
-    return is_active();
-  if (is_guarded() && !QUORIS_PLANTED("store: a guarded undo log commits early")) {
-    ask_guard(bytes);
-  } else {
-    commit();
-  }
-  return is_active();
-}
-
 // The buffers may grow by doubling, so this asks for twice the size.
 void UndoLog::ask_guard(size_t bytes) {
   const size_t wanted = memory() + std::max(bytes, memory() / 4);
-  is_refused_ = is_refused_ || !guard_(2 * wanted);
-  if (!is_refused_) memory_max_ = wanted;
+  is_refused_ = is_refused_ ||
+                (!guard_(2 * wanted) && !QUORIS_PLANTED("store: an undo log ignores its guard"));
+  if (!is_refused_) allowed_ = wanted;
 }
 
-bool UndoLog::add(Record record, std::string_view key, size_t payload_size) {
+void UndoLog::add(Record record, std::string_view key, size_t payload_size) {
   can_discard_ = false;
-  if (!admit(sizeof(Record) + key.size() + payload_size)) return false;
+  admit(sizeof(Record) + key.size() + payload_size);
   if (bytes_.size() > kUnaskedUndoBytes) [[unlikely]]
     reserve_undo_bytes(bytes_, key.size() + payload_size);
   record.key_size = static_cast<uint32_t>(key.size());
   record.offset = bytes_.size();
   records_.push_back(record);
   bytes_.append(key);
-  return true;
 }
 
 void UndoLog::drop_last_record() {
@@ -175,7 +160,8 @@ void UndoLog::put_text(std::string_view text) {
 
 bool UndoLog::put_item(const StringView& item) {
   store_.breath().work();
-  if (!admit(packed::encoded_size(item)) || is_refused_) return false;
+  admit(packed::encoded_size(item));
+  if (is_refused_) return false;
   packed::append(bytes_, item);
   return true;
 }
@@ -195,43 +181,42 @@ bool UndoLog::is_saved(const Entry& entry) const {
 
 void UndoLog::save_small(const Target& target) {
   if (target.entry == nullptr) {
-    can_discard_ = add({.kind = Kind::absent, .db = target.db}, target.key.bytes);
+    add({.kind = Kind::absent, .db = target.db}, target.key.bytes);
+    can_discard_ = true;
     return;
   }
   if (is_saved(*target.entry)) return;
   const std::string_view image = Keyspace::image_of(*target.entry);
-  if (!add({.kind = Kind::image, .db = target.db}, {}, sizeof(size_t) + image.size())) return;
+  add({.kind = Kind::image, .db = target.db}, {}, sizeof(size_t) + image.size());
   put(target.entry->own_memory());
   bytes_.append(image);
   can_discard_ = true;
 }
 
-bool UndoLog::detach(const Target& target) {
-  const size_t memory = target.entry->memory();
-  if (!add({.kind = Kind::detached, .db = target.db}, {}, counts_detached_ ? memory : 0)) {
-    return false;
-  }
+void UndoLog::detach(const Target& target) {
+  add({.kind = Kind::detached, .db = target.db}, {});
   store_.db(target.db).detach(target.key, *target.entry);
   detached_.push_back(target.entry);
-  detached_memory_ += memory;
-  return true;
 }
 
 Entry* UndoLog::save_replaced(const Target& target) {
   if (target.entry != nullptr && !is_copied_whole(*target.entry)) {
-    return detach(target) ? nullptr : target.entry;
+    detach(target);
+    return nullptr;
   }
   save_small(target);
   return target.entry;
 }
 
 bool UndoLog::save_removed(const Target& target) {
-  return !is_saved(*target.entry) && detach(target);
+  if (is_saved(*target.entry)) return false;
+  detach(target);
+  return true;
 }
 
 void UndoLog::save_move(DbIndex db, std::string_view key, const Moved& moved,
                         std::string_view target_key) {
-  if (!add({.kind = Kind::moved, .db = db}, key, sizeof moved + target_key.size())) return;
+  add({.kind = Kind::moved, .db = db}, key, sizeof moved + target_key.size());
   put(moved);
   bytes_.append(target_key);
 }
@@ -246,10 +231,10 @@ bool UndoLog::begin_change(Kind kind, const Target& target, size_t payload_size)
     save_small(target);
     return false;
   }
-  can_discard_ = add(
-      {.kind = kind, .encoding = entry->encoding(), .db = target.db, .version = entry->version()},
+  add({.kind = kind, .encoding = entry->encoding(), .db = target.db, .version = entry->version()},
       target.key.bytes, payload_size);
-  return can_discard_;
+  can_discard_ = true;
+  return true;
 }
 
 bool UndoLog::end_change() {
@@ -306,7 +291,8 @@ bool UndoLog::save_member(std::string_view name, bool may_skip) {
   if (changing_ == nullptr) return false;
   const Entry& entry = *changing_;
   const auto put_name = [&](size_t value_size) {
-    if (!admit(name.size() + value_size) || (may_skip && is_refused_)) return false;
+    admit(name.size() + value_size);
+    if (may_skip && is_refused_) return false;
     put_text(name);
     return true;
   };
@@ -369,7 +355,8 @@ bool UndoLog::save_list_removal(const Target& target, const ListRemoval& removal
   if (!begin_change(Kind::list_removed, target)) return true;
   if (!put_item(removal.item)) return end_change();
   for_each_match(*target.entry, removal, store_.breath(), [this](size_t index) {
-    if (!admit(sizeof index) || is_refused_) return false;
+    admit(sizeof index);
+    if (is_refused_) return false;
     put(index);
     return true;
   });
@@ -384,9 +371,12 @@ bool UndoLog::change_records(const Target& target, std::string_view records) {
   };
   // Only removals may be skipped, because a command relies on what it has just added.
   size_t bytes_max = std::max(room(), kKeptUndoBytes + 4 * records.size());
-  for (; has_record && is_active(); bytes_max *= 2) {
+  for (; has_record; bytes_max *= 2) {
     const bool is_applied = apply(&inverse_, bytes_max);
-    if (is_applied && admit(inverse_.size())) bytes_.append(inverse_);
+    if (is_applied) {
+      admit(inverse_.size());
+      bytes_.append(inverse_);
+    }
     clear_undo_buffer(inverse_);
     if (is_applied) return true;
     QUORIS_ASSERT(bytes_max < SIZE_MAX / 8);  // else the records don't fit the value
@@ -401,16 +391,12 @@ bool UndoLog::change_records(const Target& target, std::string_view records) {
 // --- databases ----------------------------------------------------------------------------------
 
 void UndoLog::save_database(DbIndex db, bool is_lazy) {
-  Keyspace& keyspace = store_.db(db);
-  const size_t memory = sizeof(Flushed) + keyspace.memory();
-  const Record record{.kind = Kind::flushed, .db = db, .version = store_.db_version(db)};
-  if (!add(record, {}, counts_detached_ ? memory : 0)) return;
-  flushed_.push_back({.keyspace = std::move(keyspace), .is_lazy = is_lazy});
-  detached_memory_ += memory;
+  add({.kind = Kind::flushed, .db = db, .version = store_.db_version(db)}, {});
+  flushed_.push_back({.keyspace = std::move(store_.db(db)), .is_lazy = is_lazy});
 }
 
 void UndoLog::save_swap(Kind kind, DbIndex db, DbIndex other_db) {
-  if (!add({.kind = kind, .db = db, .version = store_.db_version(db)}, {})) return;
+  add({.kind = kind, .db = db, .version = store_.db_version(db)}, {});
   put(other_db);
   put(store_.db_version(other_db));
 }
@@ -418,12 +404,12 @@ void UndoLog::save_swap(Kind kind, DbIndex db, DbIndex other_db) {
 // --- blocked clients ----------------------------------------------------------------------------
 
 void UndoLog::defer_wake(KeyWaiters& waiters, DbIndex db, std::string_view key) {
-  if (!add({.kind = Kind::wake_key, .db = db}, key)) return waiters.key_filled(db, key);
+  add({.kind = Kind::wake_key, .db = db}, key);
   waiters_ = &waiters;
 }
 
 void UndoLog::defer_wake(KeyWaiters& waiters, DbIndex db, DbIndex other_db) {
-  if (!add({.kind = Kind::wake_database, .db = db}, {})) return waiters.dbs_swapped(db, other_db);
+  add({.kind = Kind::wake_database, .db = db}, {});
   put(other_db);
   waiters_ = &waiters;
 }

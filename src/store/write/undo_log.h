@@ -11,8 +11,8 @@
 // A rollback restores values, encodings, versions, expiry times and the digest. It does not restore
 // the version clock, Store::format(), access times, or the internal layout of large values.
 //
-// Limit: when the log would hold more than `memory_max` bytes, it commits and becomes inactive.
-// A guarded log never does. A change whose old state it can't save is skipped instead.
+// Limit: a guarded log grows only as far as its guard allows. A change whose old state it can't
+// save is skipped.
 // REQUIRES: while the log is active, only Writers change the store, and no walk takes a step.
 #pragma once
 
@@ -49,13 +49,12 @@ class UndoLog {
   UndoLog& operator=(const UndoLog&) = delete;
 
   // REQUIRES: the store has no active log.
-  void begin(size_t memory_max);
+  void begin();
 
   // Returns true if the log may allocate so many bytes.
   using Guard = std::function<bool(size_t bytes)>;
 
-  // Suspends the limit until end_guard() or the commit. The log asks `guard` as it grows instead.
-  // REQUIRES: is_active().
+  // The log asks `guard` as it grows, until end_guard() or the commit. REQUIRES: is_active().
   void begin_guard(Guard guard);
   void end_guard();
 
@@ -65,8 +64,11 @@ class UndoLog {
   // must roll back, and discard the reply.
   [[nodiscard]] bool is_refused() const { return is_refused_; }
 
-  // Commits, or asks the guard, if `bytes` more do not fit. Returns is_active().
-  bool admit(size_t bytes);
+  // Asks the guard if it has not yet allowed `bytes` more.
+  void admit(size_t bytes) {
+    if (memory() + bytes > allowed_) [[unlikely]]
+      ask_guard(bytes);
+  }
 
   [[nodiscard]] bool is_active() const { return store_.undo_log() == this; }
 
@@ -80,11 +82,8 @@ class UndoLog {
   // Returns true for a small entry, of which the log saves an image before its first change.
   [[nodiscard]] static bool is_copied_whole(const Entry& entry);
 
-  // Bytes that the log holds, including detached values if they count against its limit.
-  [[nodiscard]] size_t memory() const {
-    return records_.size() * sizeof(Record) + bytes_.size() +
-           (counts_detached_ ? detached_memory_ : 0);
-  }
+  // Bytes that the log has allocated. Detached values need no new memory, and don't count.
+  [[nodiscard]] size_t memory() const { return records_.size() * sizeof(Record) + bytes_.size(); }
 
  private:
   friend class Writer;
@@ -167,7 +166,7 @@ class UndoLog {
   // Applies the records too, because only that yields their inverse. REQUIRES: the key exists.
   [[nodiscard]] bool change_records(const Target& target, std::string_view records);
 
-  [[nodiscard]] size_t room() const { return memory_max_ - std::min(memory_max_, memory()); }
+  [[nodiscard]] size_t room() const { return allowed_ - std::min(allowed_, memory()); }
 
   void save_database(DbIndex db, bool is_lazy);
   void save_swap(Kind kind, DbIndex db, DbIndex other_db);
@@ -182,14 +181,14 @@ class UndoLog {
   void ask_guard(size_t bytes);
   // Ends what begin_change() has begun. Returns false, and drops the record, after a refusal.
   [[nodiscard]] bool end_change();
-  // Appends a record if it fits together with `payload_size` more bytes.
-  [[nodiscard]] bool add(Record record, std::string_view key, size_t payload_size = 0);
+  // Appends a record, and admits `payload_size` more bytes.
+  void add(Record record, std::string_view key, size_t payload_size = 0);
   // Saves an absent key or a small entry completely. Returns true if the entry is large instead:
   // it then has a new record of `kind`, whose payload the caller writes.
   [[nodiscard]] bool begin_change(Kind kind, const Target& target, size_t payload_size = 0);
   [[nodiscard]] bool is_saved(const Entry& entry) const;
   void save_small(const Target& target);
-  [[nodiscard]] bool detach(const Target& target);
+  void detach(const Target& target);
   [[nodiscard]] bool put_item(const StringView& item);
   void put_text(std::string_view text);
 
@@ -212,17 +211,14 @@ class UndoLog {
   void undo_list(Kind kind, DbIndex db, const HashedKey& key, Entry& entry, Payload payload);
 
   Store& store_;
-  size_t memory_max_ = 0;
-  size_t unguarded_max_ = 0;  // the limit that the guard has suspended
+  size_t allowed_ = SIZE_MAX;  // by the guard
   Guard guard_;
   bool is_refused_ = false;
-  bool counts_detached_ = true;
   Version savepoint_version_ = kNoVersion;  // newer entries were written after the last savepoint
   std::vector<Record> records_;
   std::string bytes_;
   std::vector<Entry*> detached_;  // owned
   std::vector<Flushed> flushed_;
-  size_t detached_memory_ = 0;  // of both
   std::vector<std::unique_ptr<BlockList>> cuts_;
   KeyWaiters* waiters_ = nullptr;
   const Entry* changing_ = nullptr;  // the large value that save_member() reads

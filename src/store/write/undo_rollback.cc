@@ -39,7 +39,6 @@ void UndoLog::undo(const Record& record) {
       return keyspace.attach(Keyspace::from_image(payload.rest(), memory));
     }
     case Kind::detached:
-      detached_memory_ -= detached_.back()->memory();
       keyspace.attach(detached_.back());
       return detached_.pop_back();
     case Kind::moved:
@@ -59,7 +58,6 @@ void UndoLog::undo(const Record& record) {
 
 void UndoLog::undo_flush(const Record& record) {
   Keyspace& saved = flushed_.back().keyspace;
-  detached_memory_ -= sizeof(Flushed) + saved.memory();
   store_.flush_db(record.db, false, record.version, [this] { store_.breath().breathe(); });
   store_.db(record.db) = std::move(saved);
   flushed_.pop_back();

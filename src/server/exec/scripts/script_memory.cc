@@ -27,10 +27,6 @@ uint64_t script_cache_limit(Storage& storage) {
   return std::max({net_growth(limit, data_without_scripts(storage)) / 2, limit / 16, 4 * kMiB});
 }
 
-uint64_t affordable_undo_limit(const MemoryBudget& budget, uint64_t limit) {
-  return std::min(limit, std::max(budget.available() / 2, kMiB));  // it moves when it grows
-}
-
 bool ScriptMemory::make_room(const MemoryNeed& need) {
   const uint64_t held = parts_.storage.owner().script_memory();
   const uint64_t bytes = need.allocated + need.replied;
@@ -43,6 +39,10 @@ bool ScriptMemory::make_room(const MemoryNeed& need) {
 
 bool ScriptMemory::has_room(uint64_t bytes) const {
   return bytes <= parts_.storage.budget().available();
+}
+
+bool ScriptMemory::admit_undo(uint64_t bytes) {
+  return parts_.exec.request_memory().take(*parts_.caller, parts_.command, bytes, "its undo log");
 }
 
 void ScriptMemory::refuse(std::string_view reason) {
@@ -91,7 +91,6 @@ bool ScriptMemory::has_room_for_copies(const command::Command& command, uint64_t
   const uint64_t next = bytes + (command.has(command::denyoom) ? kMiB : kUncheckedScriptWrites);
   const uint64_t growth = net_growth(heap, first_heap_bytes_);
   // The batch and the undo log move when they grow, which is over before the batch is copied.
-  // Deleted values count as part of the log, but they neither move nor add to the heap.
   const uint64_t moved =
       std::max<uint64_t>(storage.outbox().open_batch().size_bytes(),
                          std::min<uint64_t>(parts_.exec.undo().memory(), growth));

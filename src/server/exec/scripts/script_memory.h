@@ -24,9 +24,6 @@ class Exec;
 // least a sixteenth of that limit. So generated scripts don't make a node refuse writes.
 [[nodiscard]] uint64_t script_cache_limit(Storage& storage);
 
-// Lowers the limit of an undo log that begins now, so that one command can fill it at once.
-[[nodiscard]] uint64_t affordable_undo_limit(const MemoryBudget& budget, uint64_t limit);
-
 class ScriptMemory final : public MemoryGuard {
  public:
   struct Parts {
@@ -49,6 +46,9 @@ class ScriptMemory final : public MemoryGuard {
   // Returns false if the script must end instead of running this write, PUBLISH or sequenced read.
   [[nodiscard]] bool admit(const command::Command& command,
                            std::span<const std::string_view> arguments);
+
+  // Returns true if the undo log may allocate so many bytes. REQUIRES: there is a caller.
+  [[nodiscard]] bool admit_undo(uint64_t bytes);
 
   // Counts and logs a refusal.
   void refuse(std::string_view reason);

@@ -49,10 +49,7 @@ constexpr uint64_t kSpeculationNs = 20 * kNsPerMs;
 constexpr std::string_view kPastTimeLimit = "ERR Script killed after script-time-limit";
 constexpr std::string_view kPastFailoverDelay = "ERR Script killed after busy-failover-delay";
 constexpr std::string_view kCallerHasLeft = "ERR Script killed because its caller has disconnected";
-// The code is not OOM, because that tells a client that nothing has happened.
-constexpr std::string_view kNoMemoryAfterWrites =
-    "ERR the script needs more memory than this node has available";
-constexpr std::string_view kScriptWritesDiscarded = " (a failover has discarded its writes)";
+constexpr std::string_view kPastMemoryLimit = "ERR Script killed at script-memory-limit";
 
 // Returns true for the subcommands of DEBUG that neither read nor change data.
 bool is_harmless_debug(std::string_view subcommand) {
@@ -74,14 +71,18 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
       memory_(memory),
       name_(name),
       rules_(rules),
+      refusals_(exec.transaction_memory().refusals),
       began_ns_(exec.dispatcher().clock_ns()),
       breathed_ns_(began_ns_) {
-  const uint64_t undo_limit = runtime.values().script_undo_limit;
   if (undo.is_active()) {
     start_ = undo.savepoint();
-  } else if (!rules.is_readonly && undo_limit > 0) {
-    start_ = undo.begin(affordable_undo_limit(storage.budget(), undo_limit));
+  } else if (!rules.is_readonly) {
+    start_ = undo.begin();
   }
+  // A source's script must finish, and `transaction-size-limit` bounds a sequenced one.
+  has_guard_ = undo.is_active() && !undo.is_guarded() && !caller.policy.is_replayed &&
+               exec.sequenced() == nullptr;
+  if (has_guard_) undo.begin_guard([&memory](size_t bytes) { return memory.admit_undo(bytes); });
   const store::KeyObserver* const observer = storage.store().observer();
   if (observer == nullptr || !observer->is_searching()) return;
   search_ = std::make_unique<KeySearch>();
@@ -93,14 +94,22 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
 void ScriptRun::kill(std::string_view error) {
   if (!std::exchange(is_killed_, true)) {
     kill_error_ = error;
-    if (error != script::kKilledError) exec_.transaction_memory().script_timeout = error;
+    // As in Redis, a transaction goes on after a plain SCRIPT KILL.
+    if (has_written_ || error != script::kKilledError) abort_transaction(error);
     runtime_.log().write(LogLevel::warning, "stopping {}: {}", describe(),
                          error.substr(error.find(' ') + 1));
   }
   if (exec_.sequenced() != nullptr) exec_.sequenced()->was_killed = true;
 }
 
+void ScriptRun::abort_transaction(std::string_view error) {
+  TransactionMemory& transaction = exec_.transaction_memory();
+  transaction.script_error = error;
+  ++transaction.refusals;
+}
+
 ScriptRun::~ScriptRun() {
+  if (has_guard_) undo_.end_guard();
   if (has_told_cluster_) runtime_.cluster()->busy().end_script();
 }
 
@@ -114,11 +123,6 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   // DEBUG's own check would take each script's call for one from this machine.
   const bool is_allowed_debug = exec_.scripts().may_debug && command->spec->name == "DEBUG" &&
                                 runtime_.values().enable_debug_command == AccessLevel::yes;
-  // The transaction will be undone, and the data may not be what the script has written.
-  if (undo_.is_refused()) [[unlikely]] {
-    is_killed_ = true;
-    return kNoMemoryForCommand;
-  }
   if (command->has(command::noscript) && !is_allowed_debug) {
     return refuse(command, std::string(errors::kNotInScript));
   }
@@ -148,7 +152,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
       // DEBUG may change the store without a Writer.
-      if (is_allowed_debug) undo_.commit();
+      if (is_allowed_debug && !is_harmless_debug(arguments[1])) undo_.commit();
     } else if (exec_.sequenced()->is_speculative()) {
       // Its effect could not be undone. The script runs again, so nobody sees this error.
       return std::string(errors::kNotInScript);
@@ -173,7 +177,13 @@ inline bool ScriptRun::execute(const command::Command& command, Arguments argume
     report_read(command, arguments);
   if (search_ != nullptr) [[unlikely]]
     search_keys(arguments, reply);
-  undo_.enforce_limit();
+  undo_.admit_messages();
+  // The command may have skipped a change that could not be saved.
+  if (undo_.is_refused() && !QUORIS_PLANTED("scripts: a script goes on without its undo log"))
+      [[unlikely]] {
+    ++exec_.transaction_memory().refusals;
+    return false;
+  }
   return reply.errors() == 0 || exec_.transaction_memory().refusals == refusals;
 }
 
@@ -215,14 +225,11 @@ void ScriptRun::report_read(const command::Command& command, Arguments arguments
 std::string_view ScriptRun::on_failure(bool is_out_of_memory) {
   // As in Redis, any other error keeps what the script has done, and so does a plain SCRIPT KILL.
   if (!is_out_of_memory && !(is_killed_ && has_written_)) return {};
-  if (is_deposed_) return kScriptWritesDiscarded;
-  if (!undo_.is_active()) return has_written_ ? errors::kScriptWritesKept : "";
+  if (is_out_of_memory && exec_.transaction_memory().refusals == refusals_)
+    abort_transaction(kPastMemoryLimit);
+  if (!undo_.is_active()) return {};
   undo_.roll_back(start_);
   return has_written_ ? errors::kScriptWritesUndone : "";
-}
-
-std::string_view ScriptRun::memory_error() const {
-  return has_written_ && !undo_.is_active() ? kNoMemoryAfterWrites : kNoMemoryForCommand;
 }
 
 std::string ScriptRun::describe() const {
@@ -367,7 +374,8 @@ void ScriptRun::look_around(uint64_t now_ns) {
   const bool is_overdue = has_passed(values.busy_reply_threshold_ms, 0);
   const bool is_past_delay =
       is_overdue && has_passed(values.busy_failover_delay_ms, values.busy_reply_threshold_ms);
-  const bool is_past_limit = has_passed(values.script_time_limit_ms, 0);
+  const bool is_past_limit =
+      has_passed(values.script_time_limit_ms, 0) && caller_.debugged_by == nullptr;
   if (is_overdue && !std::exchange(is_blocking_, true)) {
     runtime_.log().write(LogLevel::warning,
                          "a script has been running for {} ms ({}): other clients get -BUSY. "
@@ -406,36 +414,13 @@ void ScriptRun::tell_cluster(bool is_past_delay) {
 
 void ScriptRun::enforce_time_limits(bool is_past_delay, bool is_past_limit) {
   // The source of a replayed script has finished it, so ending it would make the data differ.
-  const bool may_end = !caller_.policy.is_replayed;
-  const bool ends_cleanly = may_end && (!has_written_ || undo_.is_active());
-  if (is_past_limit && ends_cleanly && !QUORIS_PLANTED("scripts: a script outlasts its time limit"))
+  if (caller_.policy.is_replayed) return;
+  if (is_past_limit && !QUORIS_PLANTED("scripts: a script outlasts its time limit"))
     return kill(kPastTimeLimit);
   member::Member* const cluster = runtime_.cluster();
-  const bool can_fail_over = cluster != nullptr && cluster->busy().can_fail_over() &&
-                             runtime_.values().busy_reply_threshold_ms != 0 &&
-                             runtime_.values().busy_failover_delay_ms != 0;
-  if (is_past_limit && may_end && !can_fail_over && !std::exchange(is_stuck_, true)) {
-    runtime_.log().write(LogLevel::warning,
-                         "{} has passed script-time-limit, but can't be undone: /health/live fails "
-                         "until it ends. SHUTDOWN NOSAVE discards its writes",
-                         describe());
-  }
   if (!is_past_delay || cluster == nullptr || is_killed_) return;
-  if (!has_written_) {
-    if (may_end && is_abandoned()) kill(kCallerHasLeft);
-    return;
-  }
-  if (!can_fail_over) return;
-  if (ends_cleanly) return kill(kPastFailoverDelay);
-  if (cluster->busy().fail_over()) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "{} can't be undone, and is still blocking this node after busy-failover-delay: failing "
-        "this node's partitions over to other nodes, which discards the script's writes",
-        describe());
-  }
-  is_deposed_ = may_end && cluster->busy().blocking_scripts().has_failed_over();
-  if (is_deposed_) kill(kPastFailoverDelay);
+  if (has_written_ && cluster->busy().can_fail_over()) return kill(kPastFailoverDelay);
+  if (!has_written_ && is_abandoned()) kill(kCallerHasLeft);
 }
 
 bool ScriptRun::is_abandoned() {

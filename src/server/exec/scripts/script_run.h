@@ -40,7 +40,7 @@ class ScriptRun final : public script::Host {
   ScriptRun(const ScriptRun&) = delete;
   ScriptRun& operator=(const ScriptRun&) = delete;
 
-  // Ends the script and undoes its writes. REQUIRES: it has not written, or can be undone.
+  // Ends the script and undoes its writes.
   void kill(std::string_view error = script::kKilledError);
 
   [[nodiscard]] member::LongScript status() const;
@@ -50,9 +50,6 @@ class ScriptRun final : public script::Host {
 
   // Returns true once other clients get -BUSY.
   [[nodiscard]] bool is_blocking() const { return is_blocking_; }
-
-  // Returns true if the script has passed script-time-limit, and only a restart can end it.
-  [[nodiscard]] bool is_stuck() const { return is_stuck_; }
 
   // Names the script and its caller, for operators.
   [[nodiscard]] std::string describe() const;
@@ -68,7 +65,6 @@ class ScriptRun final : public script::Host {
 
   [[nodiscard]] std::string_view kill_error() const override { return kill_error_; }
 
-  [[nodiscard]] std::string_view memory_error() const override;
   [[nodiscard]] std::string_view on_failure(bool is_out_of_memory) override;
 
  private:
@@ -76,9 +72,11 @@ class ScriptRun final : public script::Host {
   void look_around(uint64_t now_ns);
   // Tells the other nodes about the script, and takes their SCRIPT KILL.
   void tell_cluster(bool is_past_delay);
-  // Ends the script or fails the node over, if that is due. docs/internals/load.md, "Busy nodes".
+  // Ends the script if that is due. docs/internals/load.md, "Busy nodes".
   void enforce_time_limits(bool is_past_delay, bool is_past_limit);
   [[nodiscard]] bool is_abandoned();
+  // Aborts the transaction that the script is a part of, if there is one.
+  void abort_transaction(std::string_view error);
   // Runs a command that has passed the gates. Returns false if it was refused memory.
   [[nodiscard]] bool execute(const command::Command& command, Arguments arguments,
                              resp::ReplyWriter& reply);
@@ -108,6 +106,7 @@ class ScriptRun final : public script::Host {
   std::string_view kill_error_ = script::kKilledError;
   Rules rules_;
   std::unique_ptr<KeySearch> search_;  // null unless the script keeps meeting unknown keys
+  uint64_t refusals_;                  // of memory, before the script
   uint64_t began_ns_;
   uint64_t breathed_ns_;
   int steps_ = kStepsFirst;    // until the next interrupt()
@@ -116,8 +115,7 @@ class ScriptRun final : public script::Host {
   bool is_killed_ = false;
   bool is_long_ = false;
   bool is_blocking_ = false;
-  bool is_stuck_ = false;
-  bool is_deposed_ = false;
+  bool has_guard_ = false;  // of the undo log
   bool has_told_cluster_ = false;
   bool has_reported_read_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk

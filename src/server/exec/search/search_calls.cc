@@ -131,7 +131,7 @@ bool SearchCalls::is_large_document(const command::Command& command,
 bool SearchCalls::admit(Caller& caller, const command::Command& command,
                         command::DataContext& context) {
   TransactionMemory& transaction = exec_.transaction_memory();
-  if (context.is_replayed() || transaction.must_finish) return true;
+  if (context.is_replayed()) return true;
   if (search::admit_documents(storage_.indexing().engine(), command.spec->name, context))
     return true;
   ++transaction.refusals;
