@@ -114,6 +114,17 @@ class OneNode(unittest.TestCase):
             self.assertRegex(client.raw("EVAL", script, 0), b"^-ERR .* script-time-limit")
         self.assertEqual(client.call("GET", "k"), b"old")
 
+    def test_the_time_limit_is_on_by_default(self):
+        self.assertEqual(self.start().call("CONFIG", "GET", "script-time-limit")[1], b"30000")
+
+    def test_the_time_limit_spares_a_debugging_session(self):
+        client = self.start("--script-time-limit", "20")
+        client.call("SCRIPT", "DEBUG", "SYNC")
+        client.call("EVAL", "local n = 0 for i = 1, 2e6 do n = n + 1 end return n", 0)
+        self.assertTrue(client.silent())
+        client.call("continue")
+        self.assertEqual(client.read().raw, b":2000000\r\n")
+
     def test_the_time_limit_aborts_the_transaction_of_a_script(self):
         client = self.start("--script-time-limit", "20")
         for other in (["PING"], ["CLIENT", "SETNAME", "name"]):

@@ -192,7 +192,7 @@ struct SettingValues {
   int64_t search_max_aggregate_results = 1'000'000;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
-  int64_t script_time_limit_ms = 0;         // 0: none
+  int64_t script_time_limit_ms = 30'000;    // 0: none
   uint64_t script_memory_limit = 1024 * kMiB;
   int64_t request_timeout_ms = 2'500;
   uint64_t transaction_size_limit = 256 * kMiB;
