@@ -135,6 +135,7 @@ class Node final : public TurnHandler,
   void leave(bool now);
   void dismiss_clients();
   void dismiss_subscribers();
+  void dismiss(Session& session);
   void say_good_bye();
   void end();
   void seal();

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "node/node.h"
 #include "routing/shared_data.h"
@@ -54,6 +55,11 @@ void Node::save_and_leave(const Shutdown& how) {
   const bool saves =
       lacks_files || how.save.value_or(!runtime_.values().save.empty() && !spares_disk);
   if (disk_fails || !saves) return leave(how.now);
+  // Without a log or a replica, a write behind the snapshot would be lost.
+  if (runtime_.cluster() == nullptr && !runtime_.values().appendonly &&
+      !QUORIS_PLANTED("server: writes go on after the final snapshot")) {
+    runtime_.gate().set(GateReason::final_sync, true);
+  }
   auto saved = [this, how](const Error* error) {
     const bool may_fail = how.force || !how.save.value_or(true);
     if (!abort_stop_ && (error == nullptr || may_fail)) return leave(how.now);
@@ -73,6 +79,8 @@ void Node::save_and_leave(const Shutdown& how) {
 
 void Node::go_on() {
   final_sync_.reset();
+  runtime_.gate().set(GateReason::final_sync, false);
+  connections_.client_pause().retry_postponed();
   runtime_.call_off_stop();
   tell_stop_failed();
 }
@@ -108,29 +116,35 @@ bool Node::abort_shutdown() {
 
 // In a cluster others take over what this node leads, while it still serves.
 void Node::leave(bool now) {
+  if (!now && runtime_.cluster() == nullptr) return dismiss_clients();
   if (now || shared_data() == nullptr) return say_good_bye();
   runtime_.enter(StopPhase::handing_over);
   sentinel_->switches.resign();
   shared_data_->replication().leave([this] { dismiss_clients(); });
 }
 
-// There is no way back from here. All that clients could ask for is on other nodes.
+// There is no way back from here. In a cluster, all that clients could ask for is on other nodes.
 void Node::dismiss_clients() {
   runtime_.enter(StopPhase::leaving);
   runtime_.edge().stop_listening();
   Clients& clients = connections_.clients();
   for (Session* const session : clients.all()) {
-    if (!session->is_subscribed()) clients.dismiss(*session);
+    if (!session->is_subscribed()) dismiss(*session);
   }
   clients.dismissal().await_exit([this] { dismiss_subscribers(); });
 }
 
 // Subscribers go last, because they may be waiting for +switch-master.
 void Node::dismiss_subscribers() {
-  sentinel_->switches.announce_exit();
+  if (sentinel_) sentinel_->switches.announce_exit();
   Clients& clients = connections_.clients();
-  for (Session* const session : clients.all()) clients.dismiss(*session);
+  for (Session* const session : clients.all()) dismiss(*session);
   clients.dismissal().await_exit([this] { say_good_bye(); });
+}
+
+// A standalone node's REPLICAOF link would take the end of its session for lost writes.
+void Node::dismiss(Session& session) {
+  if (!session.is_inner || runtime_.cluster() != nullptr) connections_.clients().dismiss(session);
 }
 
 // Leadership of the cluster goes to another node, and the map says that this one is down.

@@ -41,6 +41,31 @@ TEST_CASE_METHOD(Dismissed, "dismissal: a pipeline that is arriving runs whole",
   CHECK(other.ask({"GET", "n"}) == "$1\r\n4\r\n");
 }
 
+TEST_CASE_METHOD(Dismissed, "dismissal: a standalone node answers a pipeline before it stops",
+                 "[server]") {
+  client.send("INCR n\r\n");
+  node.node().shutdown({}, [] {});
+  run(30);
+  client.send("INCR n\r\n");
+  run(100);
+  CHECK(client.received() == ":1\r\n:2\r\n");
+  CHECK(is_closed());
+  CHECK(node.edge().stopped_with == -1);
+  client.hang_up();
+  other.hang_up();
+  run(30);
+  CHECK(node.edge().stopped_with == 0);
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: idle clients don't delay a standalone node's stop",
+                 "[server]") {
+  run(1'000);
+  node.node().shutdown({}, [] {});
+  run(2);
+  CHECK(is_closed());
+  CHECK(node.edge().stopped_with == 0);
+}
+
 TEST_CASE_METHOD(Dismissed, "dismissal: a transaction gets its replies at once", "[server]") {
   client.ask({"WATCH", "n"});
   dismiss();

@@ -74,7 +74,7 @@ enum class GateReason : uint8_t {
   switchover,
   switchover_sealed,
   stopping,
-  final_sync,  // the followers of a stopping node would miss further writes
+  final_sync,  // a stopping node's followers or last snapshot would miss further writes
   sealed,
 };
 
