@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/conditions/table.h"
 #include "base/planted.h"
 #include "base/units.h"
 
@@ -58,7 +59,16 @@ bool Timekeeper::adjust(membership::Gossip& gossip, const raft::Raft& raft,
         step_us / int64_t{kUsPerMs});
   }
   log_clock(now, raft.leader() != raft::kNobody);
-  return !now.cluster_us && time_.is_known();
+  if (now.cluster_us || !time_.is_known()) return false;
+  context_.conditions.clear(Condition::clocks_disagree);
+  if (time_.began_with_compromise()) {
+    context_.log.write(LogLevel::warning,
+                       "cluster: no majority of the nodes' clocks is within {} ms, so the cluster "
+                       "time starts at their median. Keys with a TTL may expire early or late; "
+                       "check NTP on all nodes",
+                       context_.options.clock_limit_us / int64_t{kUsPerMs});
+  }
+  return true;
 }
 
 void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
@@ -67,10 +77,11 @@ void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
     if (!time_warning_due_us_) time_warning_due_us_ = now.monotonic_us + kUnknownTimeWarningUs;
     if (now.monotonic_us < *time_warning_due_us_ || !has_leader) return;
     time_warning_due_us_ = UINT64_MAX;
+    context_.conditions.raise(Condition::clocks_disagree);
     context_.log.write(LogLevel::warning,
                        "cluster: this node serves no data, because the nodes' clocks disagree: a "
-                       "majority must be within {} ms of each other. Check NTP on all nodes",
-                       context_.options.clock_limit_us / int64_t{kUsPerMs});
+                       "majority must be within {} s of each other. Check NTP on all nodes",
+                       membership::ClusterTime::kCompromiseLimitUs / int64_t{kUsPerSecond});
     return;
   }
   const int64_t off_us = now.wall_us - *time_us;

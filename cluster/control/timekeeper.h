@@ -23,6 +23,8 @@ class Timekeeper {
 
   [[nodiscard]] bool is_known() const { return time_.is_known(); }
 
+  [[nodiscard]] bool began_with_compromise() const { return time_.began_with_compromise(); }
+
   [[nodiscard]] int64_t error_us() const { return time_.error_us(); }
 
   // Takes in the latest samples. True if they have made the cluster time known.

@@ -48,9 +48,13 @@ int64_t ClusterTime::update(std::span<const PeerClocks> peers, size_t members, M
   walls_us.push_back(0);
   std::vector<int64_t> times_us = offsets_of(peers, &PeerClocks::cluster_time, own_us);
   if (is_known_) times_us.push_back(own_us);
-  std::optional<Median> walls = median_of(std::move(walls_us), members);
-  if (walls && !walls->has_majority) walls.reset();
-  const std::optional<Median> times = median_of(std::move(times_us), members);
+  const bool has_all_clocks = walls_us.size() >= members;
+  const std::optional<Median> any_walls = median_of(std::move(walls_us), members);
+  QUORIS_ASSERT(any_walls.has_value());
+  const std::optional<Median> walls = any_walls->has_majority ? any_walls : std::nullopt;
+  std::optional<Median> times = median_of(std::move(times_us), members);
+  // Members that compromise at the same moment may do so on different medians.
+  if (times) times->has_majority = times->has_loose_majority;
   if (!is_known_) {
     // A delayed sample would start the time with an error that takes long to slew away.
     const bool has_asked_again = recheck_until_us_ != 0;
@@ -58,6 +62,7 @@ int64_t ClusterTime::update(std::span<const PeerClocks> peers, size_t members, M
       recheck(now.monotonic_us);
     } else {
       begin(walls, times, now);
+      if (!is_known_) compromise(*any_walls, has_all_clocks, now);
     }
     return 0;
   }
@@ -88,10 +93,14 @@ std::optional<ClusterTime::Median> ClusterTime::median_of(std::vector<int64_t> o
   if (offsets_us.empty()) return std::nullopt;
   std::ranges::sort(offsets_us);
   const int64_t median_us = offsets_us[offsets_us.size() / 2];
-  const auto agreeing = std::ranges::count_if(
-      offsets_us, [&](int64_t offset_us) { return std::abs(offset_us - median_us) <= limit_us_; });
+  const auto is_majority_within = [&](int64_t limit_us) {
+    const auto agreeing = std::ranges::count_if(
+        offsets_us, [&](int64_t offset_us) { return std::abs(offset_us - median_us) <= limit_us; });
+    return static_cast<size_t>(agreeing) > members / 2;
+  };
   return Median{.offset_us = median_us,
-                .has_majority = static_cast<size_t>(agreeing) > members / 2};
+                .has_majority = is_majority_within(limit_us_),
+                .has_loose_majority = is_majority_within(std::max(limit_us_, kCompromiseLimitUs))};
 }
 
 // The other members may be slewing. This node starts at their time, unless a majority of the wall
@@ -103,6 +112,14 @@ void ClusterTime::begin(const std::optional<Median>& walls, const std::optional<
   } else if (walls) {
     set(walls->offset_us, now);
   }
+}
+
+void ClusterTime::compromise(const Median& walls, bool has_all_clocks, Moment now) {
+  if (!walls.has_loose_majority) return compromise_due_us_.reset();
+  if (!compromise_due_us_) compromise_due_us_ = now.monotonic_us + kCompromiseWaitUs;
+  if (!has_all_clocks && now.monotonic_us < *compromise_due_us_) return;
+  began_with_compromise_ = true;
+  set(walls.offset_us, now);
 }
 
 int64_t ClusterTime::follow(const Median& reference, int64_t own_us, Moment now) {

@@ -7,7 +7,8 @@
 // in all other cases. A lone member follows its wall clock.
 //
 // After a start the time is unknown, until a majority of the wall clocks agrees or a member that
-// knows the time has answered.
+// knows the time has answered. Machines that boot without NTP may never agree. They compromise on
+// the median, if a majority of their clocks is within kCompromiseLimitUs of it.
 //
 // Invariants: a known time stays known. It goes back only in a step. Pure.
 // Sources: the Berkeley algorithm (Gusella and Zatti 1989); slew and step as in NTP (RFC 5905, 11).
@@ -33,6 +34,13 @@ class ClusterTime {
   // trip. Longer: two clocks that were wrong one after the other may count as a majority.
   static constexpr uint64_t kRecheckUs = 1'000'000;
 
+  // Hardware clocks count whole seconds, and drift while the power is off. Larger: a start may
+  // expire keys earlier by that much. Smaller: more starts wait for NTP.
+  static constexpr int64_t kCompromiseLimitUs = 10'000'000;
+
+  // A compromise waits so long for missing clocks, which may complete a majority that agrees.
+  static constexpr uint64_t kCompromiseWaitUs = 2'000'000;
+
   // Two clocks agree if they differ by at most `limit_us`.
   explicit ClusterTime(int64_t limit_us) : limit_us_(limit_us) {}
 
@@ -41,6 +49,8 @@ class ClusterTime {
   int64_t update(std::span<const PeerClocks> peers, size_t members, Moment now);
 
   [[nodiscard]] bool is_known() const { return is_known_; }
+
+  [[nodiscard]] bool began_with_compromise() const { return began_with_compromise_; }
 
   // Microseconds since 1970; nothing while the time is unknown.
   [[nodiscard]] std::optional<int64_t> read(Moment now) const;
@@ -57,6 +67,7 @@ class ClusterTime {
   struct Median {
     int64_t offset_us = 0;
     bool has_majority = false;
+    bool has_loose_majority = false;  // within kCompromiseLimitUs
   };
 
   using Source = std::optional<ClockEstimate::Reading> PeerClocks::*;
@@ -66,6 +77,7 @@ class ClusterTime {
   [[nodiscard]] std::optional<Median> median_of(std::vector<int64_t> offsets_us,
                                                 size_t members) const;
   void begin(const std::optional<Median>& walls, const std::optional<Median>& times, Moment now);
+  void compromise(const Median& walls, bool has_all_clocks, Moment now);
   int64_t follow(const Median& reference, int64_t own_us, Moment now);
   void recheck(uint64_t since_us);
   void set(int64_t offset_us, Moment now);
@@ -73,6 +85,8 @@ class ClusterTime {
   int64_t limit_us_;
   bool is_known_ = false;
   bool follows_wall_ = false;
+  bool began_with_compromise_ = false;
+  std::optional<uint64_t> compromise_due_us_;
   uint64_t anchor_us_ = 0;  // on the monotonic clock
   int64_t time_at_anchor_us_ = 0;
   int64_t slew_us_ = 0;  // to be added from the anchor on

@@ -33,6 +33,7 @@ enum class Condition : uint8_t {
   disk_low,
 
   no_majority,
+  clocks_disagree,
   no_lease,
   keys_unavailable,
   all_keys_unavailable,

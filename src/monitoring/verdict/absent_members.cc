@@ -50,6 +50,15 @@ std::string risk_of_next_failure(const member::ClusterView& view, const PlanStat
   return fmt::format("A failure of {} can make keys unavailable.", join_strings(needed, " or "));
 }
 
+// A stale replica is not down, but it acknowledges nothing.
+bool has_serving_majority(const member::ClusterView& view, const topology::Partition& partition) {
+  const auto serving = std::ranges::count_if(partition.replicas, [&view](NodeNumber node) {
+    const topology::Member* const holder = view.map().find(node);
+    return holder != nullptr && is_in_service(status_in(view, *holder));
+  });
+  return 2 * static_cast<size_t>(serving) > partition.replicas.size();
+}
+
 std::string effect_of_absences(const member::ClusterView& view, const PlanStatus& shown,
                                const Verdict& verdict) {
   const std::vector<topology::Partition>& partitions = view.map().partitions;
@@ -61,7 +70,12 @@ std::string effect_of_absences(const member::ClusterView& view, const PlanStatus
                ? "The keys have no primary."
                : fmt::format("Partitions without a primary: {} of {}.", orphans, partitions.size());
   }
-  if (verdict.is_unavailable) return {};
+  // A node without a lease, or whose replicas wait for a takeover, can't vouch for the service.
+  const bool is_in_doubt =
+      verdict.has(Condition::no_lease) || verdict.has(Condition::replicas_not_in_sync);
+  const auto is_served = [&view](const auto& each) { return has_serving_majority(view, each); };
+  if (verdict.is_unavailable || is_in_doubt || !std::ranges::all_of(partitions, is_served))
+    return {};
   return "All keys are available at QUORUM. " + risk_of_next_failure(view, shown);
 }
 

@@ -50,15 +50,22 @@ std::optional<uint64_t> TimeChecker::expiry_slack_us() const {
   return static_cast<uint64_t>(kTimeNoiseUs + moved_us);
 }
 
-void TimeChecker::on_fault(const FaultEvent& /*fault*/) { note_majorities(); }
+void TimeChecker::on_fault(const FaultEvent& /*fault*/) { note_majorities(kClocksAgreeUs); }
 
 void TimeChecker::on_turn(Machine& machine) {
   // A majority gets smaller when a member leaves.
-  if (std::abs(machine.clock().wall_error_us()) > majority_error_us_) note_majorities();
+  if (std::abs(machine.clock().wall_error_us()) > majority_error_us_)
+    note_majorities(kClocksAgreeUs);
+  // Only the clocks at the moment of a compromise excuse it.
+  if (machine.control() == nullptr || !machine.control()->timekeeper().began_with_compromise()) {
+    compromised_.erase(machine.index());
+  } else if (compromised_.insert(machine.index()).second) {
+    note_majorities(membership::ClusterTime::kCompromiseLimitUs);
+  }
   if (world().shares_data() && complaints().empty()) check(machine);
 }
 
-void TimeChecker::note_majorities() {
+void TimeChecker::note_majorities(int64_t limit_us) {
   std::vector<int64_t> errors_us;
   for (size_t i = 0; i < world().nodes(); ++i) {
     Machine& machine = world().machine(i);
@@ -66,8 +73,8 @@ void TimeChecker::note_majorities() {
   }
   const size_t majority = smallest_majority(world());
   for (const int64_t error_us : errors_us) {
-    const auto agreeing = std::ranges::count_if(errors_us, [error_us](int64_t other_us) {
-      return std::abs(other_us - error_us) <= kClocksAgreeUs + kTimeNoiseUs;
+    const auto agreeing = std::ranges::count_if(errors_us, [error_us, limit_us](int64_t other_us) {
+      return std::abs(other_us - error_us) <= limit_us + kTimeNoiseUs;
     });
     if (static_cast<size_t>(agreeing) < majority) continue;
     majority_error_us_ = std::max(majority_error_us_, std::abs(error_us));

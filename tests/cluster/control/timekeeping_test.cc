@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "base/conditions/table.h"
 #include "tests/cluster/control/control_world.h"
 
 namespace quoris::control::testing {
@@ -74,11 +75,35 @@ TEST_CASE("control: two members that start with different clocks wait until they
   for (const size_t i : {0, 1}) {
     CHECK(world.control(i).leases().left_us() == 0);
     CHECK(world.node(i).has_logged("because the nodes' clocks disagree"));
+    CHECK(world.control(i).conditions().has(Condition::clocks_disagree));
   }
   CHECK(world.node(world.leader()).has_logged("is STALE: its clock is off by "));
   world.node(1).clock().jump_wall_us(-kClockJumpUs);
   await_leases(world);
   CHECK(time_error_ms(world, 0) <= 1);
+  CHECK_FALSE(world.control(0).conditions().has(Condition::clocks_disagree));
+}
+
+TEST_CASE("control: members that boot with clocks a second apart agree on a time", "[control]") {
+  const auto [members, booted] = GENERATE(table<size_t, size_t>({{2, 2}, {3, 3}, {3, 2}, {5, 5}}));
+  ControlWorld world(members, GENERATE(1, 2));
+  world.start_all();
+  await_leases(world);
+  world.advance_ms(2'000);
+  for (size_t i = 0; i < members; ++i) world.node(i).kill();
+  for (size_t i = 0; i < booted; ++i) {
+    world.node(i).clock().jump_wall_us(static_cast<int64_t>(i) * 1'000'000);
+    REQUIRE(world.node(i).start());
+  }
+  for (size_t i = 0; i < booted; ++i) {
+    world.until([&] { return world.control(i).leases().left_us() > 0; }, 10'000, "a lease");
+  }
+  world.advance_ms(2'000);
+  for (size_t i = 0; i < booted; ++i) {
+    CHECK(world.control(i).leases().left_us() > 0);
+    CHECK(std::abs(time_error_ms(world, i) - time_error_ms(world, 0)) <= 2);
+    CHECK(time_error_ms(world, i) < static_cast<int64_t>(booted) * 1'000);
+  }
 }
 
 TEST_CASE("control: a majority of the voters finds the time after a restart", "[control]") {

@@ -103,6 +103,38 @@ TEST_CASE("cluster time: it is unknown until a majority of the wall clocks agree
   CHECK_FALSE(keeper.wants_samples());
 }
 
+TEST_CASE("cluster time: clocks that are seconds apart start it at their median") {
+  Timekeeper keeper(3);
+  keeper.hear(0, 3'000'000, std::nullopt);
+  CHECK_FALSE(keeper.time.is_known());
+  keeper.hear(1, 1'000'000, std::nullopt);
+  CHECK(keeper.error_us() == 1'000'000);
+}
+
+TEST_CASE("cluster time: a compromise waits for a missing clock, but not for ever") {
+  Timekeeper keeper(3);
+  const int64_t apart_us = GENERATE(int64_t{1'000'000}, ClusterTime::kCompromiseLimitUs + 1);
+  keeper.hear(0, apart_us, std::nullopt);
+  keeper.pass(ClusterTime::kCompromiseWaitUs / 2);
+  keeper.hear(0, apart_us, std::nullopt);
+  CHECK_FALSE(keeper.time.is_known());
+  keeper.pass(ClusterTime::kCompromiseWaitUs / 2);
+  keeper.hear(0, apart_us, std::nullopt);
+  CHECK(keeper.time.is_known() == (apart_us <= ClusterTime::kCompromiseLimitUs));
+}
+
+TEST_CASE("cluster time: members that began at different medians step to one") {
+  Timekeeper keeper(3);
+  keeper.hear(0, 1'000'000, 0);
+  REQUIRE(keeper.error_us() == 0);
+  keeper.pass(60'000'000);
+  for (int round = 0; round < 2; ++round) {
+    keeper.hear(0, 1'000'000, 1'000'000);
+    keeper.hear(1, 2'000'000, 2'000'000);
+  }
+  CHECK(keeper.error_us() == 1'000'000);
+}
+
 TEST_CASE("cluster time: a starting node takes the time of a member that knows it") {
   Timekeeper keeper(2);
   keeper.wall_error_us = GENERATE(kHourUs, -kHourUs, int64_t{400'000});

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/planted.h"
+#include "monitoring/verdict/verdict.h"
 #include "store/collections/hash/hash_value.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
@@ -119,6 +120,29 @@ TEST_CASE("expiry: a field that a read has found expired is gone from the replic
   Node& replica = members.machine(1).node();
   store::Keyspace& keyspace = replica.storage().store().db(replica.shared_data()->database_of(key));
   CHECK(store::HashView(*keyspace.find(keyspace.hashed(key))).size() == 1);
+}
+
+TEST_CASE("cluster time: status calls no key available while the clocks stop the service",
+          "[server]") {
+  ThreeMembers members;
+  for (const size_t i : {0, 1, 2}) members.kill(i);
+  for (const size_t i : {0, 1, 2}) {
+    jump_clock(members, i, static_cast<int64_t>(i) * kTwoHoursUs);
+    static_cast<void>(members.begin_life(i));
+  }
+  const auto blames_clocks = [&members] {
+    size_t count = 0;
+    for (const size_t i : {0, 1, 2}) {
+      const Verdict verdict = verdict_of(members.machine(i).node().modules());
+      for (const ActiveCondition& each : verdict.conditions)
+        REQUIRE_FALSE(has(each.effect, "are available"));
+      if (verdict.has(Condition::clocks_disagree) && verdict.is_unavailable) ++count;
+    }
+    return count == 3;
+  };
+  REQUIRE(members.run_until(blames_clocks));
+  jump_clock(members, 1, 1'000'000 - kTwoHoursUs);
+  CHECK(members.run_until([&] { return members.ask(2, {"SET", "k", "v"}) == "+OK\r\n"; }, 100));
 }
 
 }  // namespace quoris::server
