@@ -84,6 +84,8 @@ Status Filler::fill(const KeySource& source, std::string_view verb) {
   Status done = verifies ? outcome_.begin() : ok();
   if (done) done = source([this](SourceKey&& key) { return write(std::move(key)); });
   if (done) done = writer_.settle();
+  // This precedes the verification, which then finds what a power cut before the fsync has lost.
+  if (done) done = await_fsync();
   if (done && verifies) done = verify(source);
   if (!done) return after_some(done.error());
   print_(summary(verb));

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tools/common/arguments.h"
+#include "tools/common/fsync_wait.h"
 #include "tools/common/site_writer.h"
 #include "tools/verify/outcome.h"
 
@@ -42,8 +43,11 @@ class Filler {
   // Sets the number of keys in the source, for the lines of progress. It may be an estimate.
   void expect(uint64_t keys) { total_ = keys; }
 
-  // Writes the keys, reads them back, and prints "VERB 5 keys".
+  // Writes the keys, waits until they are on disk, reads them back, and prints "VERB 5 keys".
   [[nodiscard]] Status fill(const KeySource& source, std::string_view verb);
+
+  // Waits until all that was written is on the target's disks.
+  [[nodiscard]] Status await_fsync() { return options_.is_dry_run ? ok() : fsync_.run(); }
 
   // Reads the keys back once more if the target may have lost some. REQUIRES: fill() verified them.
   [[nodiscard]] Status verify_again(const KeySource& source);
@@ -73,6 +77,7 @@ class Filler {
   Client target_;
   Site site_{target_};
   SiteWriter writer_{site_};
+  FsyncWait fsync_{site_, print_};
   OutcomeCheck outcome_{target_};
   LeftOut* left_out_ = nullptr;
   std::set<uint16_t> begun_;

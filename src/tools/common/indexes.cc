@@ -164,6 +164,7 @@ Status load_indexes(Filler& filler, const KeySource& keys, std::string_view cata
   const Result<uint64_t> created =
       write_indexes(filler.site(), {.catalog = *decoded}, filler.options().replaces, failed);
   if (!created) return filler.after_some(created.error());
+  if (const Status kept = filler.await_fsync(); !kept) return filler.after_some(kept.error());
   if (*created > 0) print("created " + counted_indexes(*created));
   if (filler.options().verifies) {
     const Status verified = verify_indexes(filler, keys, *decoded, print, failed);

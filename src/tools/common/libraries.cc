@@ -37,7 +37,10 @@ Status load_libraries(Filler& filler, std::vector<std::string> libraries, const 
       }
     }
   }
-  if (loaded > 0) print(libraries_summary(loaded));
+  if (loaded > 0) {
+    if (const Status kept = filler.await_fsync(); !kept) return filler.after_some(kept.error());
+    print(libraries_summary(loaded));
+  }
   if (libraries.empty()) return ok();
   return Error{Errc::invalid_argument,
                "the keys are restored, but these libraries of functions were refused:" + refusals};

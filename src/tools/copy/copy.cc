@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "tools/common/fsync_wait.h"
 #include "tools/copy/check.h"
 #include "tools/copy/functions.h"
 #include "tools/copy/index_copier.h"
@@ -138,13 +139,22 @@ class CopyRun {
     if (done) done = copy_definitions();
     const uint64_t deadline_us = now_us() + kPatienceUs;
     for (int round = 1; done; ++round) {
-      env_.source.pause(kQuietUs);
       differences_.clear();
-      done = final_round();
+      done = settle();
+      if (done) done = final_round();
       const bool is_late = round >= kRoundsMin && now_us() >= deadline_us;
       if (done && (differences_.empty() || is_late)) return conclude();
     }
     return done.error();
+  }
+
+  // A final round without a difference writes nothing, so what it has verified is on disk.
+  Status settle() {
+    const uint64_t quiet_until_us = now_us() + kQuietUs;
+    Status done = fsync_.run();
+    if (const uint64_t at_us = now_us(); done && at_us < quiet_until_us)
+      env_.source.pause(quiet_until_us - at_us);
+    return done;
   }
 
   // If this notes no difference, both sides were equal at its second poll.
@@ -421,6 +431,7 @@ class CopyRun {
   Side target_;
   IndexCopier indexes_{source_, target_, options_.overwrites};
   KeyCopier copier_{source_, target_};
+  FsyncWait fsync_{target_.site(), env_.print};
   Census first_census_;  // of the source
   Phase phase_ = Phase::checking;
   std::set<DbIndex> databases_{DbIndex{0}};  // all that either side has used

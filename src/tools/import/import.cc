@@ -154,6 +154,7 @@ class Importer {
         left_out_.add(fmt::format("a library of functions ({})", refusal), name);
       }
     }
+    if (const Status kept = loaded > 0 ? filler_.await_fsync() : ok(); !kept) return kept.error();
     return loaded;
   }
 
