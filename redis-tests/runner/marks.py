@@ -51,6 +51,7 @@ MARKS = {
         "test_slots_port.UnderLoad.*",
         "test_split_advice.Notice.*",
         "test_tool_matrix.*",
+        "test_tools_durability.*_share_their_fsyncs",
         "test_two_sites.*",
         # They keep every core busy and have fixed deadlines.
         "test_chart_installed.*",
@@ -143,6 +144,7 @@ MARKS = {
         "test_psync.Resuming.*split*",
         "test_psync.Sharded.*committed*",
         "test_random_cluster.Soak.*",
+        "test_real_power_cuts.*",
         "test_random_connections.Soak.*",
         "test_role_changes.OnePartition.*frozen*",
         "test_role_changes.Sharded.*is_down",

@@ -8,6 +8,7 @@ ALLOWED_SKIPS = {
     "network namespaces are not allowed here: *": (
         "test_cluster.Network.*", "test_history.*", "test_outages.*", "test_package.*"),
     "no netem here: *": ("test_cluster.Network.*",),
+    "no loop devices here: *": ("test_real_power_cuts.*",),
     "no IPv6 here: *": ("test_cluster.*",),
     "mount namespaces are not allowed here": ("test_settings.*.test_syslog", "test_small_volume.*"),
     "this kernel doesn't tell * huge pages": ("test_settings.*.test_huge_pages_*",),

@@ -1,0 +1,139 @@
+"""Real power cuts on default settings: no acknowledged write is lost, no transaction is torn, and
+the nodes become healthy without an operator. POWER_CUT_ROUNDS and POWER_CUT_SEED vary a run."""
+
+import itertools
+import os
+import random
+import threading
+import time
+import unittest
+
+from support import machines
+from support.harness import quoris_is_oracle
+from support.resp import Closed, Refused
+
+ROUNDS = int(os.environ.get("POWER_CUT_ROUNDS", "100"))
+SEED = int(os.environ.get("POWER_CUT_SEED", "1"))
+PAUSE_S = 0.004  # of a writer, between two requests
+WRITES_MIN = 20  # of each writer before a cut
+RECOVERY_S = 90.0
+
+
+class Writer(threading.Thread):
+    """Takes new locks through one node, and increments four keys in one transaction."""
+
+    def __init__(self, node, name):
+        super().__init__(daemon=True)
+        self.node, self.prefix, self.is_stopping = node, name, False
+        self.counters = [f"{letter}:{name}" for letter in "abcd"]
+        self.locks, self.sent, self.acknowledged = [], 0, 0
+
+    def run(self):
+        transaction = [("MULTI",), *[("INCR", key) for key in self.counters], ("EXEC",)]
+        try:
+            with self.node.client() as client:
+                for number in itertools.count():
+                    if self.is_stopping:
+                        return
+                    lock = f"lock:{self.prefix}:{number}"
+                    if client.ask("SET", lock, "v" * 200, "NX").raw == b"+OK\r\n":
+                        self.locks.append(lock)
+                    self.sent += 1
+                    if client.pipeline(transaction)[-1].raw.startswith(b"*4"):
+                        self.acknowledged += 1
+                    time.sleep(PAUSE_S)
+        except (OSError, Closed, Refused):
+            pass  # its node has lost power
+
+
+@unittest.skipIf(quoris_is_oracle(), "these are Quoris's defaults")
+class PowerCuts(unittest.TestCase):
+    ARGUMENTS = ()
+
+    def test_standalone(self):
+        self.run_rounds(1)
+
+    def test_unsplit(self):
+        self.run_rounds(3)
+
+    def test_sharded(self):
+        self.run_rounds(3, "--partitions", "16")
+
+    def run_rounds(self, count, *arguments):
+        if reason := machines.why_not():
+            self.skipTest(reason)
+        self.site = site = machines.Machines(count, *self.ARGUMENTS, *arguments)
+        self.addCleanup(site.remove)
+        for node in site.nodes:
+            node.power_on()
+        if count > 1:
+            site.wait_agreed(count, RECOVERY_S)
+        self.await_health()
+        draw, everyone = random.Random(SEED), []
+        for number in range(ROUNDS):
+            writers = [Writer(node, f"{number}:{node.name}") for node in site.nodes]
+            self.cut_and_recover(draw, writers, f"round {number}")
+            everyone += writers
+        self.check(everyone, "at the end")
+
+    def cut_and_recover(self, draw, writers, when):
+        site = self.site
+        for writer in writers:
+            writer.start()
+        site.wait(lambda: all(each.acknowledged >= WRITES_MIN for each in writers), "writes",
+                  RECOVERY_S)
+        time.sleep(draw.random())
+        if draw.random() < 0.25:
+            draw.choice(site.nodes).reply("BGSAVE")
+            time.sleep(draw.random() / 50)
+        is_total = len(site.nodes) == 1 or draw.random() < 0.75
+        victims = draw.sample(site.nodes, len(site.nodes) if is_total else 2)
+        site.cut_power(victims)
+        for writer in writers:
+            writer.is_stopping = True
+        if draw.random() < 0.2:  # the power fails again during the recovery
+            for node in victims:
+                node.power_on()
+            time.sleep(draw.random())
+            site.cut_power(victims)
+        late = victims[-1:] if len(victims) == 3 and draw.random() < 0.1 else []
+        for node in victims:
+            if node not in late:
+                node.power_on()
+        for writer in writers:
+            writer.join()
+        for node in late:
+            self.check(writers, f"{when}, without {node.name}")
+            node.power_on()
+        self.check(writers, when)
+        self.await_health()
+
+    def check(self, writers, when):
+        node = self.site.up[0]
+
+        def read(*words):
+            return self.site.wait(lambda: (reply := node.ask(*words)) is not None and [reply],
+                                  f"{when}: the keys are served", RECOVERY_S, 0.1)[0]
+
+        for writer in writers:
+            lost = len(writer.locks) - read("EXISTS", *writer.locks)
+            self.assertEqual(lost, 0, f"{when}: locks are lost\n{self.site.describe()}")
+            counts = {int(value or 0) for value in read("MGET", *writer.counters)}
+            self.assertEqual(len(counts), 1, f"{when}: a transaction is torn: {counts}")
+            self.assertTrue(writer.acknowledged <= counts.pop() <= writer.sent,
+                            f"{when}: transactions are lost or doubled")
+
+    def await_health(self):
+        """A report of a loss lasts until an operator acknowledges it."""
+        def is_healthy(node):
+            return node.info("conditions").get("health") == "healthy"
+
+        try:
+            self.site.wait(lambda: all(map(is_healthy, self.site.nodes)), "all are healthy",
+                           RECOVERY_S, 0.1)
+        except AssertionError as error:
+            said = [node.reply("INFO", "conditions") for node in self.site.up]
+            raise AssertionError("\n".join([*said, str(error)])) from None
+        for node in self.site.nodes:
+            self.assertNotRegex(node.ask("INFO", "conditions"), "name=(possible-loss|not-durable)")
+            self.assertNotRegex(node.output(), "may be lost|may have lost|writes are missing")
