@@ -74,6 +74,9 @@ Status DataDirectory::load(Rng& rng) {
   if (identity) {
     identity_ = std::move(identity).value();
     marked_ = identity_;
+    // The write that replaces the boot id, which is the evidence, also records the loss.
+    if (identity_.defers_fsync && !identity_.clean_end && !is_same_boot())
+      marked_.has_possible_loss = true;
     return ok();
   }
   if (identity.error().code != Errc::not_found) return identity.error();
@@ -135,6 +138,18 @@ Status DataDirectory::write(Identity identity) {
   Status written = write_identity(disk_, path_, identity);
   if (written) marked_ = std::move(identity);
   return written;
+}
+
+Status DataDirectory::set_defers_fsync(bool defers) {
+  Identity marked = marked_;
+  marked.defers_fsync = defers;
+  return write(std::move(marked));
+}
+
+Status DataDirectory::acknowledge_loss() {
+  Identity marked = marked_;
+  marked.has_possible_loss = false;
+  return write(std::move(marked));
 }
 
 Status DataDirectory::raise_format(store::DataFormat format) {

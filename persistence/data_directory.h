@@ -72,6 +72,14 @@ class DataDirectory {
   // written any more. Blocks.
   [[nodiscard]] Status mark_clean(LogPosition end);
 
+  // These are the present values of the identity's fields. The two changes block.
+  [[nodiscard]] bool defers_fsync() const { return marked_.defers_fsync; }
+
+  [[nodiscard]] bool has_possible_loss() const { return marked_.has_possible_loss; }
+
+  [[nodiscard]] Status set_defers_fsync(bool defers);
+  [[nodiscard]] Status acknowledge_loss();
+
   // Locks the directory again if the lock's file was deleted, and blocks only then. Errors:
   // already_exists if another node has used it meanwhile; not_found if it was removed or moved.
   [[nodiscard]] Status keep_locked();

@@ -20,6 +20,8 @@ constexpr std::string_view kBootId = "boot-id";
 constexpr std::string_view kCleanEnd = "clean-end";
 constexpr std::string_view kDurableEnd = "durable-end";
 constexpr std::string_view kAwaited = "replies-waited-for";
+constexpr std::string_view kDefersFsync = "defers-fsync";
+constexpr std::string_view kPossibleLoss = "possible-loss";
 
 constexpr std::string_view kCeilingKind = "ceiling";
 constexpr std::string_view kCeiling = "version";
@@ -60,6 +62,8 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   }
   identity.node_id = *node_id;
   identity.boot_id = *boot_id;
+  identity.defers_fsync = record->find(kDefersFsync) != nullptr;
+  identity.has_possible_loss = record->find(kPossibleLoss) != nullptr;
   uint64_t end = 0;
   if (record->get(kCleanEnd, end)) identity.clean_end = LogPosition{end};
   // Not there in a new directory.
@@ -82,6 +86,8 @@ Status write_identity(Disk& disk, const std::string& directory, const Identity& 
   record.add(kNodeId, identity.node_id);
   record.add(kHashSecret, identity.secret.seed);
   record.add(kBootId, identity.boot_id);
+  if (identity.defers_fsync) record.add(kDefersFsync, uint64_t{1});
+  if (identity.has_possible_loss) record.add(kPossibleLoss, uint64_t{1});
   if (identity.clean_end) record.add(kCleanEnd, raw(*identity.clean_end));
   if (raw(identity.durable_end) > 0) record.add(kDurableEnd, raw(identity.durable_end));
   if (identity.awaited != Awaited::nothing) record.add(kAwaited, uint64_t{raw(identity.awaited)});

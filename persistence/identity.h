@@ -48,6 +48,10 @@ struct Identity {
   // The log was durable up to here when the node last started.
   LogPosition durable_end{0};
   Awaited awaited = Awaited::nothing;  // in the life that is over
+  // These two concern only a standalone node. The first is set while acknowledged writes may lack
+  // their fsync. The second is set from a power cut in that state until an operator knows of it.
+  bool defers_fsync = false;
+  bool has_possible_loss = false;
 
   // What it knows of how far the log is durable.
   [[nodiscard]] LogPosition synced() const {

@@ -25,6 +25,7 @@ enum class Feature : uint8_t {
   stored_key_groups,     // a cluster with key groups may split
   // Gates for rolling upgrades.
   split_on_request,  // a map without `auto-split` means `no`
+  durable_default,   // a member defaults to `appendfsync always`, and reports a weaker policy
 };
 
 // The version of project() in CMakeLists.txt.

@@ -276,6 +276,7 @@ void Node::settings_changed() {
   storage_.settings_changed();
   connections_.client_memory().settings_changed();
   storage_.durability().settings_changed();
+  fsync_policy_.record(modules_);
   exec_.rights().settings_changed();
   replicaof_->update_gate();
   if (shared_data_ != nullptr) {
@@ -395,6 +396,7 @@ void Node::tick() {
   followers_->tick();
   if (final_sync_) final_sync_->tick();
   storage_.indexing().health().tick(now_ns, is_in_full_sync(modules_));
+  fsync_policy_.tick(modules_);
   condition_reporter_.tick(modules_, now_ns);
   cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();

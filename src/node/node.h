@@ -18,6 +18,7 @@
 #include "base/time_share.h"
 #include "monitoring/verdict/cache_losses.h"
 #include "monitoring/verdict/condition_reporter.h"
+#include "monitoring/verdict/fsync_policy.h"
 #include "monitoring/verdict/room_reporter.h"
 #include "view/cluster_replies.h"
 
@@ -168,6 +169,7 @@ class Node final : public TurnHandler,
   ConditionReporter condition_reporter_;
   RoomReporter room_reporter_;
   CacheLosses cache_losses_;
+  FsyncPolicyWatch fsync_policy_;
   std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;

@@ -22,6 +22,8 @@ void Node::data_is_ready() {
   disk_backlog_->on_recovered();
   storage_.journal().on_recovered();
   replicaof_->on_recovered();
+  // A member's policy may still change with the map.
+  if (!shared_data_) fsync_policy_.tick(modules_);
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();

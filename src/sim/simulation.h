@@ -56,7 +56,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   std::vector<FaultKind> fault_kinds;  // what `faults` means
   std::vector<Act> acts;               // in the order of time
   std::string workload = "mixed";
-  server::AppendFsync appendfsync = server::AppendFsync::everysec;
+  server::AppendFsync appendfsync = server::AppendFsync::always;
   std::string plant;            // a bug (base/planted.h); empty: none
   std::optional<bool> cluster;  // nothing: where there are several nodes
   bool shared = false;          // a cluster that keeps its data together

@@ -52,10 +52,11 @@ Result = collections.namedtuple("Result", "rate cpu_us")
 
 
 class BinaryCluster(Cluster):
-    """A cluster whose nodes all run `binary`."""
+    """A cluster whose nodes all run `binary`. Unless the arguments differ, it logs as Redis and
+    older releases do by default."""
 
     def __init__(self, binary, *arguments):
-        super().__init__(*arguments)
+        super().__init__("--appendfsync", "everysec", *arguments)
         self.binary = binary
 
     def add(self, *arguments, **options):

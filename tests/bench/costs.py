@@ -27,7 +27,7 @@ from support.harness import QUORIS, ROOT, Server, need_quoris
 from support.resp import Refused
 
 NO_COMPACTION = ("--save", "", "--auto-aof-rewrite-percentage", "0")
-LOGGED = ("--appendonly", "yes", *NO_COMPACTION)
+LOGGED = ("--appendonly", "yes", "--appendfsync", "everysec", *NO_COMPACTION)
 SIDES = ("redis", "node", "cluster", "previous")
 FIRST_SAMPLES, LATER_SAMPLES = 2, 4
 

@@ -13,7 +13,7 @@ class Followers:
     """Both begin at the node `source`. The standby is one node with these arguments."""
 
     def __init__(self, stack, source, *arguments):
-        site = Cluster(*arguments)
+        site = Cluster("--appendfsync", "everysec", *arguments)
         stack.callback(site.remove)
         site.start(1)
         self.standby, = site.nodes

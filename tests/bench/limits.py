@@ -141,7 +141,8 @@ def report(limit_mb, partitions, is_followed, pace_s):
     """Prints one row, and returns whether it meets the goal."""
     limit = limit_mb << 20
     settings = ("--memory-limit", f"{limit_mb}mb", "--maxmemory", "75%",
-                "--maxmemory-policy", "allkeys-lru", "--restore-retention", "0")
+                "--maxmemory-policy", "allkeys-lru", "--restore-retention", "0",
+                "--appendfsync", "everysec")
     with contextlib.ExitStack() as stack:
         cluster = Cluster(*settings, "--partitions", str(partitions))
         stack.callback(cluster.remove)

@@ -157,7 +157,7 @@ def main():
     keys = parser.parse_args().keys
     peer = bench_peers()[-1]
     light_s, full_s = peer_times(peer, keys)
-    cluster = Cluster("--auto-split", "yes")
+    cluster = Cluster("--auto-split", "yes", "--appendfsync", "everysec")  # the peer's default
     try:
         started(cluster, 3)
         fill(cluster.nodes[0], keys)

@@ -126,7 +126,8 @@ def requests(options):
 def strong(options):
     """GET at STRONG on its primary, beside one node that stands for itself."""
     seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
-    cluster, alone = Cluster(*SHARDED, "--consistency", "STRONG"), start_quoris()
+    cluster = Cluster(*SHARDED, "--consistency", "STRONG", "--appendfsync", "everysec")
+    alone = start_quoris()
     try:
         started(cluster, 3)
         node = cluster.nodes[0]

@@ -108,7 +108,7 @@ def replicas(options):
     load = Texts(), options.documents[0], 10 * options.queries
     with serving(start_quoris()) as (server, _):
         alone = busiest_costs([server], *load)
-    cluster = Cluster("--partitions", "1")
+    cluster = Cluster("--partitions", "1", "--appendfsync", "everysec")
     try:
         cluster.start(3)
         cluster.wait_settled()
@@ -168,7 +168,7 @@ def latency(options):
 def loads(options):
     heading("GET during a load (goal: p99 under 10 ms)", "requests", "p50 ms", "p99", "longest")
     writes = embeddings(options.embeddings)
-    cluster = Cluster("--partitions", "1")
+    cluster = Cluster("--partitions", "1", "--appendfsync", "everysec")
     try:
         cluster.start(3)
         cluster.wait_settled()

@@ -187,6 +187,7 @@ TEST_CASE("durability: who was served by a blocked command's wait waits as well"
 
 TEST_CASE("durability: under everysec a reply leaves when its turn ends", "[durability]") {
   Machine machine;
+  machine.set("appendfsync", "everysec");
   REQUIRE(machine.start());
   auto client = machine.connect();
   CHECK(machine.at_once(client, {"SET", "a", "1"}) == kOk);
@@ -464,6 +465,7 @@ TEST_CASE("durability: a snapshot whose log can't be written fails, as nobody wa
   const bool is_wanted_first = GENERATE(false, true);
   CAPTURE(is_wanted_first);
   Machine machine;
+  machine.set("appendfsync", "everysec");
   machine.set("appendonly", is_wanted_first ? "yes" : "no");
   machine.set("save", "3600 1");
   REQUIRE(machine.start());
@@ -691,6 +693,7 @@ TEST_CASE("durability: who overwrites few keys leaves little more than auto-aof-
   const uint64_t ms_per_megabyte = GENERATE(uint64_t{3}, uint64_t{50});
   CAPTURE(ms_per_megabyte);
   Machine machine;
+  machine.set("appendfsync", "everysec");
   machine.set("save", "");
   REQUIRE(machine.start());
   auto client = machine.connect();

@@ -106,6 +106,7 @@ TEST_CASE("retention: it gives way before the disk is full", "[retention]") {
 
 TEST_CASE("retention: a disk that is suddenly full refuses nothing", "[retention]") {
   Machine machine;
+  machine.set("appendfsync", "everysec");  // it writes within the turn
   machine.flush();
   machine.advance_ms(2'000);
   machine.fill_disk();

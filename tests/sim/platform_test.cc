@@ -36,7 +36,8 @@ TEST_CASE("platform: updates and accidents end green and without loss", "[sim]")
 
 TEST_CASE("platform: a volume is restored beside random faults", "[sim]") {
   SimOptions options = one_round("restore", "1", "3", "partition");
-  options.given.insert("appendfsync");  // everysec
+  options.given.insert("appendfsync");
+  options.appendfsync = server::AppendFsync::everysec;
   CHECK(check_passes(options).faults[raw(FaultKind::partition)] > 0);
 }
 

@@ -59,6 +59,20 @@ TEST_CASE("search: seeds cover every cluster size, partition count, policy and f
   CHECK(faults.size() == kFaultKinds);
 }
 
+TEST_CASE("search: each scenario runs with the default fsync policy at least half of the time",
+          "[sim]") {
+  constexpr uint64_t kSeeds = 400;
+  for (const ScenarioRow* row : scenario_rows()) {
+    const SimOptions asked = options_of({"--search", "--scenario", std::string(row->name)});
+    uint64_t durable = 0;
+    for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+      if (draw_options(asked, seed).appendfsync == server::SettingValues().appendfsync) ++durable;
+    }
+    INFO(row->name);
+    CHECK(2 * durable >= kSeeds);
+  }
+}
+
 TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is drawn", "[sim]") {
   SimOptions asked = options_of({});
   asked.given.erase("follower");

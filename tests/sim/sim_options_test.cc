@@ -17,7 +17,7 @@ TEST_CASE("sim options: what is not said has a default, and all of it is printed
   REQUIRE(options);
   CHECK(format_sim_options(*options) ==
         "--seeds 1..1 --nodes 3 --clients 2 --time 60s --faults all --workload mixed "
-        "--appendfsync everysec");
+        "--appendfsync always");
   CHECK(options->fault_kinds.size() == kFaultKinds);
 }
 
@@ -133,7 +133,7 @@ TEST_CASE("sim options: what is done by hand is printed in the order of time", "
   const std::string acts = " --by-hand cut:1@0.000001,kill:2@1.500000,start:2@15.000000 ";
   CHECK(replay_command(*options, 7).find(acts) != std::string::npos);
   CHECK(serve_command(*options, 7).find(acts) != std::string::npos);
-  CHECK(serve_command(*options, 7).ends_with(" --appendfsync everysec --serve 80"));
+  CHECK(serve_command(*options, 7).ends_with(" --appendfsync always --serve 80"));
 }
 
 TEST_CASE("sim options: a demo is replayed as a demo", "[sim]") {

@@ -8,6 +8,7 @@
 
 #include "admin/cluster/cluster_commands.h"
 #include "admin/modules.h"
+#include "base/conditions/table.h"
 #include "base/host_port.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
@@ -16,6 +17,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/exec/node_context.h"
+#include "server/storage/storage.h"
 #include "view/change_costs.h"
 #include "view/cluster_view.h"
 #include "view/map_changes.h"
@@ -199,6 +201,13 @@ void handle_cluster_remove(NodeContext& context) {
 }
 
 void handle_cluster_acknowledge(NodeContext& context) {
+  Runtime& runtime = context.node().runtime;
+  if (runtime.cluster() == nullptr && runtime.conditions().has(Condition::possible_loss)) {
+    const Status done = context.node().storage.durability().directory()->acknowledge_loss();
+    if (!done) return context.reply().error("ERR " + done.error().message);
+    runtime.conditions().clear(Condition::possible_loss);
+    return context.reply().ok();
+  }
   const member::Member* cluster = as_member(context);
   if (cluster == nullptr) return;
   change_map(context,

@@ -47,6 +47,7 @@ enum class Condition : uint8_t {
   second_cluster,
   possible_loss,
   possible_loss_tolerated,
+  not_durable,
   loss_consent_off,
 
   newcomer_waiting,

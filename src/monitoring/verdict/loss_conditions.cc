@@ -39,9 +39,8 @@ void add_loss_conditions(const topology::ClusterMap& map, const SettingValues& v
   }
   const topology::UnacknowledgedLosses losses = unacknowledged_losses(map);
   if (losses.partitions == 0) return;
-  const bool is_tolerated = is_cache || losses.worst == topology::LossKind::log_tails;
   verdict.add(
-      is_tolerated ? Condition::possible_loss_tolerated : Condition::possible_loss,
+      is_cache ? Condition::possible_loss_tolerated : Condition::possible_loss,
       fmt::format("{} of {} partitions may have lost acknowledged writes, first at {:%F %T} UTC",
                   losses.partitions, map.partitions.size(),
                   fmt::gmtime(static_cast<std::time_t>(losses.first_ms / kMsPerSecond))));

@@ -219,7 +219,7 @@ struct SettingValues {
   std::vector<SavePoint> save = {{3600, 1}, {300, 100}, {60, 10000}};
   bool stop_writes_on_bgsave_error = true;
   bool appendonly = true;
-  AppendFsync appendfsync = AppendFsync::everysec;
+  AppendFsync appendfsync = AppendFsync::always;
   int64_t auto_aof_rewrite_percentage = 100;  // 0: never
   uint64_t auto_aof_rewrite_min_size = 64 * kMiB;
   int64_t restore_retention_s = 3600;

@@ -273,9 +273,9 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::data,
      .flags = protects,
      .kind = choice<&V::appendfsync>(kAppendFsync),
-     .help = "When the log is fsynced. `always`: before the reply, with group commit. `everysec`: "
-             "once a second; a power cut loses up to two seconds. `no`: left to the operating "
-             "system. A killed process loses nothing under any policy."},
+     .help = "When the log is fsynced. `always`: before the reply, with group commit. `everysec`, "
+             "for caches: once a second; a power cut loses up to two seconds. `no`: left to the "
+             "operating system. A killed process loses nothing under any policy."},
     {.name = "auto-aof-rewrite-percentage",
      .group = SettingGroup::data,
      .kind = Integer{.field = &V::auto_aof_rewrite_percentage, .low = 0, .high = kInt32Max},

@@ -105,7 +105,7 @@ void Swarm::draw_cluster() {
   if (is_open("appendfsync")) {
     options_.appendfsync = pick<AppendFsync>(
         rng("fsync"),
-        {{AppendFsync::always, 45}, {AppendFsync::everysec, 45}, {AppendFsync::no, 10}});
+        {{AppendFsync::always, 60}, {AppendFsync::everysec, 30}, {AppendFsync::no, 10}});
   }
   if (is_open("time")) options_.time_us = rng("time").between(15, 30) * kUsPerSecond;
 }

@@ -47,7 +47,7 @@ class Founder : public Members {
     for (int i = 0; i < 300; ++i) tell({"HSET", "large", fmt::format("{}", i), long_value});
     if (has_snapshot) tell({"SAVE"});
     tell({"DEL", "text:0"});
-    alone.advance_ms(3'000);  // `everysec`
+    alone.advance_ms(3'000);
     alone.kill();
     world.node(0).config.has_own_data = true;
   }
@@ -95,7 +95,6 @@ TEST_CASE("handover: a node that ran alone founds a cluster with its keys", "[se
     if (is_killed) {
       founder.kill(0);
     } else {
-      founder.run(3'000);  // `everysec`
       founder.crash(0);
     }
     REQUIRE(founder.begin_life(0));

@@ -181,7 +181,7 @@ TEST_CASE("local reads: a confirmation that overtakes a dropped change allows no
 TEST_CASE("local reads: an old primary's acknowledgement commits no write of the new one",
           "[sim][stories]") {
   tell("reads: a primary's acknowledgement outlives its epoch", [] {
-    Fixture f;
+    Fixture f({.settings = {{"appendfsync", "everysec"}}});
     f.reader.expect("GET x", "old");
     // The reader's node learns that the primary has logged a change, which no replica ever gets.
     for (const Role node : kReplicas) f.cluster.hold<data::PositionReport>(node, {kPrimaryX});

@@ -17,8 +17,10 @@ namespace {
 const Roles lost_holders = {kPrimaryX, kPrimaryY};
 
 struct Site {
-  Site()
-      : cluster({.replicas = {{"x", {kPrimaryX, kPrimaryY, kReplica1}}}, .has_large_items = true}) {
+  explicit Site(const std::string& appendfsync = "always")
+      : cluster({.replicas = {{"x", {kPrimaryX, kPrimaryY, kReplica1}}},
+                 .settings = {{"appendfsync", appendfsync}},
+                 .has_large_items = true}) {
     client.expect("CONSISTENCY ALL SET x 1", "OK");
   }
 
@@ -94,7 +96,7 @@ TEST_CASE("lost data: a cache continues, with a notice that expires", "[sim][sto
 
 TEST_CASE("lost data: the map has a power cut's loss before the epoch begins", "[sim][stories]") {
   tell("loss: a primary serves before its loss is recorded", [] {
-    Site site;
+    Site site("everysec");
     const Roles replicas = {kPrimaryX, kPrimaryY, kReplica1};
     for (const Role node : replicas) site.cluster.cut_power(node);
     for (const Role node : replicas) site.machine(node).power_on();
@@ -105,7 +107,7 @@ TEST_CASE("lost data: the map has a power cut's loss before the epoch begins", "
                machine.node()->shared_data()->replication().status().total.losses > 0;
       });
     });
-    return site.shows(Condition::possible_loss_tolerated);
+    return site.shows(Condition::possible_loss);
   });
 }
 

@@ -260,6 +260,7 @@ TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim]
   tell("spools: the merge outruns the disk backlog", [] {
     Followed site({.settings = {{"memory-limit", "64gb"},
                                 {"maxmemory", "192mb"},
+                                {"appendfsync", "everysec"},
                                 {"repl-backlog-size", "64kb"}},
                    .has_large_items = true});
     Connection& local = site.cluster.connect(kPrimaryX);

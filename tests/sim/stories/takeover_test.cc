@@ -65,7 +65,8 @@ TEST_CASE("takeover: a primary that is far behind gives way", "[sim][stories]") 
 
 TEST_CASE("takeover: a primary that has given way loses no write at ONE", "[sim][stories]") {
   tell("data: a primary that has given way serves requests", [] {
-    ScriptedCluster cluster({.settings = {{"repl-backlog-size", "16kb"}}});
+    ScriptedCluster cluster(
+        {.settings = {{"repl-backlog-size", "16kb"}, {"appendfsync", "everysec"}}});
     Connection& client = cluster.connect();
     Connection& writer = cluster.connect(kReplica1);
     writer.expect("CONSISTENCY WRITE ONE", "OK");

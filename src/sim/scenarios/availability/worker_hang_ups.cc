@@ -122,7 +122,6 @@ extern constexpr ScenarioRow kWorkerHangUpsScenario = {
           configure_fault_free(rng, options, rng.between(3, 5), 10);
           // An attempt that is sent before the hang-up must end before the next job is pushed.
           options.link = {.latency_us = 400, .jitter_us = 100};
-          if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::everysec;
         },
     .make = &make_scenario<WorkerHangUpsScenario>};
 

@@ -160,7 +160,7 @@ void configure_round_trips(SimRng& /*rng*/, SimOptions& options) {
   if (!options.is_given("nodes")) options.nodes = RoundTripsScenario::kNodesWithLimits;
   if (!options.is_given("replication-factor")) options.replication_factor = 3;
   if (!options.is_given("partitions")) options.partitions = 512;
-  if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::everysec;
+  if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::always;
   if (!options.is_given("time")) options.time_us = 55 * kUsPerSecond;
   options.settings = {{"bootstrap-expect", "0"}, {"auto-aof-rewrite-min-size", "64mb"}};
   options.durations.clear();

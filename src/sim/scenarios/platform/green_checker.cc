@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "cluster/control/control.h"
+#include "cluster/topology/losses.h"
 #include "monitoring/verdict/verdict.h"
 
 namespace quoris::sim {
 
 void GreenChecker::start() {
   world_.queue().schedule(kUsPerSecond / 4, [this] { start(); });
+  acknowledge_lost_tails();
   const uint64_t now_us = world_.now_us();
   if (std::string objection = why_not_green(); !objection.empty()) {
     last_objection_ = std::move(objection);
@@ -24,6 +27,20 @@ void GreenChecker::start() {
   clients_.probe(FleetClients::Access::write, [this, conclude](const std::string& error) {
     error.empty() ? clients_.probe_search(conclude) : conclude(error);
   });
+}
+
+// The losses checker judges whether the faults explain such a report.
+void GreenChecker::acknowledge_lost_tails() {
+  for (Machine* machine : fleet_.running()) {
+    if (machine->member() == nullptr) continue;
+    const topology::ClusterMap& map = machine->member()->map();
+    if (unacknowledged_losses(map).worst != topology::LossKind::log_tails) continue;
+    const std::optional<topology::MapChange> change = acknowledge_losses(map);
+    if (!change) continue;
+    machine->post([change = *change](control::Control& control) {
+      control.propose(change, [](const control::ProposalResult& /*result*/) {});
+    });
+  }
 }
 
 std::string GreenChecker::why_not_safe() const {

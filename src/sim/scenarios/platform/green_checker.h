@@ -35,6 +35,8 @@ class GreenChecker {
   [[nodiscard]] std::string why_not_safe() const;
 
  private:
+  // Does what an operator does after a power cut has lost writes.
+  void acknowledge_lost_tails();
   [[nodiscard]] std::string why_not_green() const;
   [[nodiscard]] uint64_t steady_from_us() const;
   [[nodiscard]] uint64_t last_event_us() const;

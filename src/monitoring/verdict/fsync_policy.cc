@@ -1,0 +1,106 @@
+#include "monitoring/verdict/fsync_policy.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/conditions/table.h"
+#include "base/planted.h"
+#include "cluster/topology/declarations.h"
+#include "cluster/topology/features.h"
+#include "config/map_config.h"
+#include "monitoring/verdict/cache_losses.h"
+#include "monitoring/verdict/verdict.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+#include "view/node_view.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr std::string_view kFsyncSetting = "appendfsync";
+
+// Returns an empty string under the default, and for a cache.
+std::string describe_weak_policy(const SettingValues& values) {
+  if (tolerates_loss(values)) return {};
+  if (!values.appendonly) return "with `appendonly no`, a crash can lose acknowledged writes";
+  if (values.appendfsync == AppendFsync::always) return {};
+  return "with `appendfsync " + format_setting(*find_setting(kFsyncSetting), values) +
+         "`, a power cut can lose acknowledged writes";
+}
+
+// The map doesn't show a CONFIG SET on that member, which ends with the upgrade's restart anyway.
+bool is_configured_with_always(const topology::ClusterMap& map, const topology::Member& member) {
+  const std::vector<ConfigEntry> entries = config_entries(map);
+  const auto entry = std::ranges::find(entries, kFsyncSetting, &ConfigEntry::name);
+  if (entry != entries.end()) return entry->value == "always";
+  const std::optional<topology::Declaration> declaration = topology::declaration_of(map, member);
+  const std::string* const declared =
+      declaration ? topology::declared_value(*declaration, kFsyncSetting) : nullptr;
+  return declared != nullptr && *declared == "always";
+}
+
+// Returns null unless the node is standalone, and has loaded its data.
+persistence::DataDirectory* standalone_directory(NodeView& node) {
+  const Durability& durability = node.storage.durability();
+  const bool is_standalone = node.runtime.cluster() == nullptr && !node.runtime.is_newcomer();
+  return is_standalone && durability.is_ready() ? durability.directory() : nullptr;
+}
+
+}  // namespace
+
+void add_older_members_policy(const topology::ClusterMap& map, const SettingValues& values,
+                              Verdict& verdict) {
+  if (!map.shares_data() || tolerates_loss(values)) return;
+  const auto is_weak = [&map](const topology::Member& member) {
+    return !supports(member, topology::Feature::durable_default) &&
+           !is_configured_with_always(map, member);
+  };
+  const auto weak = std::ranges::find_if(map.members, is_weak);
+  if (weak == map.members.end()) return;
+  verdict.add(Condition::not_durable,
+              weak->name + " runs " + weak->program +
+                  " without `appendfsync always`, so a power cut can lose acknowledged writes");
+}
+
+void FsyncPolicyWatch::record(NodeView& node) {
+  persistence::DataDirectory* const directory = standalone_directory(node);
+  if (directory == nullptr || node.runtime.is_sealed()) return;
+  const SettingValues& values = node.runtime.values();
+  const bool defers =
+      values.appendonly && values.appendfsync != AppendFsync::always && !tolerates_loss(values);
+  if (defers == directory->defers_fsync()) return deferred_end_.reset();
+  if (const persistence::AppendLog* const log = node.storage.durability().log(); !defers && log) {
+    if (!deferred_end_) deferred_end_ = log->appended();
+    if (log->synced() < *deferred_end_ &&
+        !QUORIS_PLANTED("loss: a standalone node counts as durable before its fsync")) {
+      return;
+    }
+  }
+  // The log's own conditions report a disk that fails.
+  static_cast<void>(directory->set_defers_fsync(defers));
+}
+
+void FsyncPolicyWatch::tick(NodeView& node) {
+  if (!node.storage.durability().is_ready()) return;
+  record(node);
+  RaisedConditions& conditions = node.runtime.conditions();
+  const std::string policy = describe_weak_policy(node.runtime.values());
+  conditions.set(Condition::not_durable, policy);
+  if (std::exchange(logged_policy_, policy) != policy && !policy.empty()) {
+    node.runtime.log().write(LogLevel::notice, "{}. {}", policy,
+                             condition_row(Condition::not_durable).remedy);
+  }
+  const persistence::DataDirectory* const directory = standalone_directory(node);
+  if (directory == nullptr || !directory->has_possible_loss() ||
+      conditions.has(Condition::possible_loss)) {
+    return;
+  }
+  constexpr std::string_view kLoss =
+      "a power cut may have lost acknowledged writes, because `appendfsync` was not `always`";
+  conditions.raise(Condition::possible_loss, std::string(kLoss));
+  node.runtime.log().write(LogLevel::warning, "{}. {}", kLoss,
+                           condition_row(Condition::possible_loss).remedy);
+}
+
+}  // namespace quoris::server
