@@ -240,6 +240,15 @@ class MadeUp(BrowserTest):
         self.wait_for(page, "#found", "The replicas differ.")
         self.assertRegex(page.text("#copy-rows"), r"newest[^$]*newest[^$]*node3\s+replica\s+older")
 
+    def test_a_minority_of_replicas_is_not_called_newest(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3")
+        verdict = page.run("""ask('keys?explain=k').then(({result}) => {
+            result.replicas.slice(1).forEach((replica) => { replica.answered = 0; });
+            $('found-copies').hidden = false; showCopies(result); return verdictOn(result); })""")
+        self.assertIn("Too few replicas answered", verdict)
+        self.assertRegex(page.text("#copy-rows"), r"primary\s+may be outdated")
+
     def test_an_address_with_a_login_finds_keys_too(self):
         page = self.browser.open(
             f"http://default:secret@127.0.0.1:{self.mock.server_port}/healthy/")
@@ -334,6 +343,11 @@ class OneNode(BrowserTest):
             self.assertIn(text, page.text("#hit-rows"))
         self.assertEqual(page.run("document.images.length"), 0)
         self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
+        self.client.call("FT.CREATE", "!first", *"PREFIX 1 none: SCHEMA note TEXT".split())
+        self.submit(page, "query")
+        self.wait_for(page, "#index-rows", "!first")
+        self.wait_for(page, "#index-query .caption", "Results 1–20 of 25")
+        self.assertEqual(page.run("$('query-index').value"), MARKUP)
         self.submit(page, "query", text="@n:[5")
         self.wait_for(page, "#index-query .caption", "Syntax error")
         self.assertEqual(page.complaints(), [])
@@ -473,12 +487,49 @@ class OneNode(BrowserTest):
         page = self.open("cli")
         self.client.call("SET", "k", "v")
         page.run("window.confirm = () => false")
-        for line in ("flushdb", "FLUSHALL ASYNC", "TRACE FLUSHDB", "MULTI", "FLUSHDB", "EXEC"):
+        for line in ("flushdb", "FLUSHALL ASYNC", "TRACE FLUSHDB", "CONSISTENCY ALL FLUSHALL",
+                     "consistency one trace flushdb", "MULTI", "FLUSHDB", "EXEC"):
             self.assertEqual("cancelled" in self.enter(page, line), "FLUSH" in line.upper(), line)
         self.assertEqual(self.client.call("DBSIZE"), 1)
         page.run("window.confirm = (question) => question.includes('database 0')")
         self.assertEqual(self.enter(page, "FLUSHDB"), '"OK"')
         self.assertEqual(self.client.call("DBSIZE"), 0)
+
+    def test_pasted_lines_are_not_joined(self):
+        page = self.open("cli")
+        paste = ("(text => { const clipboardData = new DataTransfer();"
+                 "clipboardData.setData('text', text); return $('cli-line').dispatchEvent("
+                 "new ClipboardEvent('paste', {clipboardData, cancelable: true})) })")
+        self.assertTrue(page.run(paste + r"('DEL old\n')"))
+        self.assertFalse(page.run(paste + r"('DEL old\nGET precious')"))
+        self.assertIn("one command at a time", page.text("#cli-note"))
+
+    def test_the_database_is_fixed_while_lines_wait(self):
+        page = self.open("cli")
+        is_fixed = "$('cli-database').disabled && $('cli-level').disabled"
+        for line, expected in (("SELECT 5", False), ("MULTI", True), ("SET a 1", True),
+                               ("EXEC", False)):
+            self.enter(page, line)
+            self.assertEqual(page.run(is_fixed), expected, line)
+        self.assertIn(b"db5:keys=1,", self.client.call("INFO", "keyspace"))
+        self.submit(page, "cli", line="BLPOP jobs 0", database="0")
+        self.assertTrue(page.run(is_fixed))
+        self.client.call("RPUSH", "jobs", "one")
+        page.run("terminal.last")
+        self.assertFalse(page.run(is_fixed))
+
+    def test_commands_that_need_a_lasting_connection_are_refused(self):
+        page = self.open("cli")
+        for line in ("CONSISTENCY ORDER STRICT", "CONSISTENCY ORDER", "TRACE client setname x"):
+            self.assertIn("use a Redis connection", self.enter(page, line), line)
+
+    def test_the_keys_are_current_after_a_change_of_view(self):
+        page = self.open("keys")
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Run")
+        self.enter(page, "SET fresh 1")
+        page.run("location.hash = '#keys'")
+        self.wait_for(page, "#key-rows", "fresh")
 
     def test_a_database_and_a_level_chosen_in_a_transaction_persist(self):
         page = self.open("cli")

@@ -34,6 +34,12 @@ const run = async (words) => (await post(words)).result;
 
 // --- the copies of a key ------------------------------------------------------------------------
 
+/** A minority of the replicas may lack the newest write. @param {any} told what EXPLAIN says */
+function hasMajority(told) {
+  const copies = told.replicas.filter((copy) => copy.role !== "coming");
+  return 2 * copies.filter((copy) => copy.answered).length > copies.length;
+}
+
 /** In words. @param {any} told what EXPLAIN says */
 function verdictOn(told) {
   const copies = told.replicas.filter((copy) => copy.role !== "coming");
@@ -45,6 +51,7 @@ function verdictOn(told) {
   let text = `${all}${isWhole ? "" : " that answered"} ${are}.`;
   if (versions.has(null)) text = "There is no such key.";
   if (versions.size > 1) text = "The replicas differ.";
+  if (!hasMajority(told)) text = "Too few replicas answered to tell its current value.";
   if (heard.length === 0) text = "No replica answered.";
   else if (!isWhole) text += ` ${copies.length - heard.length} of ${copies.length} didn't answer.`;
   if (!told.serving) text += " Its primary doesn't serve it at the moment.";
@@ -52,9 +59,10 @@ function verdictOn(told) {
   return text;
 }
 
-/** @param {any} copy @param {bigint} newest */
+/** @param {any} copy @param {bigint | null} newest null if it is unknown */
 function valueOf(copy, newest) {
   if (!copy.answered) return "no answer";
+  if (newest === null) return "may be outdated";
   if (copy.version === null) return "none";
   return BigInt(copy.version) === newest ? "newest" : "older";
 }
@@ -63,7 +71,8 @@ function valueOf(copy, newest) {
 function showCopies(told) {
   // They don't fit into a number, and come as text.
   const versions = told.replicas.map((copy) => BigInt(copy.version ?? 0));
-  const newest = versions.reduce((most, version) => (version > most ? version : most), 0n);
+  const highest = versions.reduce((most, version) => (version > most ? version : most), 0n);
+  const newest = hasMajority(told) ? highest : null;
   fill($("copy-rows"), "copy-row", told.replicas, (copy, row) => {
     row.dataset.value = valueOf(copy, newest);
     return {

@@ -33,10 +33,13 @@ function indexFacts({ result: info, error }) {
 /** @param {Bytes[]} names */
 function offerIndexes(names) {
   if (JSON.stringify(names) === JSON.stringify(indexNames)) return;
+  const chosen = JSON.stringify(indexNames[$("query-index").selectedIndex]);
+  const kept = names.findIndex((name) => JSON.stringify(name) === chosen);
   indexNames = names;
   $("query-index").replaceChildren(...names.map((name) => new Option(keyText(name))));
   $("index-query").hidden = names.length === 0;
-  hitPager.clear("");
+  if (kept < 0) hitPager.clear("");
+  else $("query-index").selectedIndex = kept;
 }
 
 /** Repeats while an index is being built and the view is open. */

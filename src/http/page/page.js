@@ -57,7 +57,7 @@ const FORBIDDEN = "This user may not see the node's status. The overview needs t
 
 function showSilence() {
   const node = known.status ? visible(known.status.node, 40) : "The node";
-  const since = new Date(known.heard_ms).toLocaleTimeString();
+  const since = clockTime(known.heard_ms);
   let why = `${node} doesn't answer. It is down or unreachable.`;
   if (simulation) why = silenceOf(simulation);
   if (known.refusal) why = `${node} reports no status: ${known.refusal}`;
@@ -215,7 +215,8 @@ function showData({ cluster, stats }) {
     );
   }
   if (cluster?.partitions > 1) {
-    pairs.unshift(["Replicas", !lag ? UNKNOWN : behind.join("; ") || "in sync"]);
+    const isKnown = lag && cluster.in_touch;
+    pairs.unshift(["Replicas", isKnown ? behind.join("; ") || "in sync" : "unknown"]);
   }
   fillPairs("data-rows", pairs);
 }

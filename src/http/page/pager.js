@@ -106,6 +106,7 @@ class Pager {
         hasPrevious: starts.length > 1,
         hasNext: !walk.isComplete || walk.end < walk.items.length,
       });
+      this.root.querySelector(".page")?.scrollTo(0, 0);
     } catch (error) {
       if (walk === this.walk) this.clear(messageOf(error));
     }

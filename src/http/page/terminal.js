@@ -11,17 +11,39 @@ const REPLY_BYTES_MAX = 64 * 1024; // of one string
 const REPORTS = new Set(["CLIENT", "CLUSTER", "INFO", "LATENCY", "LOLWUT", "MEMORY", "METRICS"]);
 
 /** Commands that the API accepts to no effect, or refuses without naming the subcommand. */
-const STATEFUL = new Set(["CLIENT REPLY", "CLIENT TRACKING", "SCRIPT DEBUG", "WATCH"]);
+const STATEFUL = new Set([
+  "CLIENT NO-EVICT",
+  "CLIENT NO-TOUCH",
+  "CLIENT REPLY",
+  "CLIENT SETINFO",
+  "CLIENT SETNAME",
+  "CLIENT TRACKING",
+  "CONSISTENCY ORDER",
+  "SCRIPT DEBUG",
+  "WATCH",
+]);
 
 const terminal = {
   typed: /** @type {string[]} */ ([]),
   recalled: 0, // index into `typed`
   transaction: /** @type {Command[] | null} */ (null), // from MULTI on
   last: Promise.resolve(), // lines run one after the other
+  unanswered: 0,
 };
 
 /** @param {Bytes | number} word */
 const upperCase = (word) => String(word).toUpperCase();
+
+/**
+ * The command that a line runs: its words behind the prefixes `TRACE` and `CONSISTENCY level`.
+ * @param {Command} words
+ * @returns {Command}
+ */
+function withoutPrefixes(words) {
+  const name = upperCase(words[0]);
+  const length = name === "TRACE" ? 1 : name === "CONSISTENCY" ? 2 : words.length;
+  return length < words.length ? withoutPrefixes(words.slice(length)) : words;
+}
 
 /**
  * True for a JSON number, and for the strings that the API sends where JSON has no exact number.
@@ -149,7 +171,7 @@ async function continueTransaction(queued, words, name) {
  * @param {Command} words
  */
 function confirmFlush(words) {
-  const name = upperCase(words[upperCase(words[0]) === "TRACE" ? 1 : 0]);
+  const name = upperCase(withoutPrefixes(words)[0]);
   if (name !== "FLUSHDB" && name !== "FLUSHALL") return;
   // A queued SELECT may change the database.
   const { database } = chosenConnection();
@@ -167,7 +189,9 @@ function confirmFlush(words) {
 async function execute(words) {
   const name = upperCase(words[0]);
   if (name === "AUTH") throw new Error("The console uses the login of the browser.");
-  const stateful = [name, `${name} ${upperCase(words[1])}`].find((each) => STATEFUL.has(each));
+  const stateful = [words, withoutPrefixes(words)]
+    .flatMap(([first, second]) => [first, `${first} ${second}`].map(upperCase))
+    .find((each) => STATEFUL.has(each));
   if (stateful) throw new Error(`${stateful} is not available here: use a Redis connection.`);
   if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
     throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
@@ -186,6 +210,13 @@ async function execute(words) {
   return replyText(await runTyped([words]), name);
 }
 
+/** A line runs in the database and at the level that were chosen when it was typed. */
+function lockFields() {
+  const isLocked = terminal.unanswered > 0 || terminal.transaction !== null;
+  $("cli-database").disabled = isLocked;
+  $("cli-level").disabled = isLocked;
+}
+
 /**
  * @param {string} line
  * @param {any} entry its place in the transcript
@@ -202,6 +233,8 @@ async function answerLine(line, entry) {
     put(output, `(error) ${messageOf(error)}`);
   }
   $("cli-entries").scrollTop = $("cli-entries").scrollHeight;
+  terminal.unanswered -= 1;
+  lockFields();
 }
 
 $("cli-form").addEventListener("submit", (/** @type {Event} */ event) => {
@@ -216,8 +249,21 @@ $("cli-form").addEventListener("submit", (/** @type {Event} */ event) => {
   if (entries.children.length > ENTRIES_MAX) entries.firstElementChild.remove();
   put(entry.querySelector("code"), visible(line, 2000));
   entries.scrollTop = entries.scrollHeight;
+  put($("cli-note"), "");
+  terminal.unanswered += 1;
+  lockFields();
   terminal.last = terminal.last.then(() => answerLine(line, entry));
 });
+
+// The field would join the lines, and so make the second command an argument of the first.
+for (const type of ["paste", "drop"]) {
+  $("cli-line").addEventListener(type, (/** @type {any} */ event) => {
+    const text = (event.clipboardData ?? event.dataTransfer).getData("text");
+    if (!/[\r\n]/.test(text.trim())) return;
+    event.preventDefault();
+    put($("cli-note"), "The text has several lines. Enter one command at a time.");
+  });
+}
 
 $("cli-line").addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
   if (event.key !== "ArrowUp" && event.key !== "ArrowDown") return;

@@ -1,7 +1,5 @@
 // The views, chosen by the fragment of the address: #overview, #keys, #ft and #cli.
 
-let hasListedKeys = false;
-
 function showView() {
   const links = [...$("views").querySelectorAll("a")];
   const wanted = $("views").hidden ? "" : location.hash;
@@ -12,10 +10,7 @@ function showView() {
   }
   if (chosen.hash === "#cli") $("cli-line").focus();
   if (chosen.hash === "#ft") listIndexes();
-  if (chosen.hash === "#keys" && !hasListedKeys) {
-    hasListedKeys = true;
-    listKeys();
-  }
+  if (chosen.hash === "#keys") listKeys();
 }
 
 window.addEventListener("hashchange", showView);
