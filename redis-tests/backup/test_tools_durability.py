@@ -57,9 +57,10 @@ class Durable(ToolTest):
 
     def load(self, tool, target, **expected):
         if tool == "copy":
-            return self.quoris("copy", "--from", url(self.source), "--to", url(target), **expected)
+            return self.quoris("copy", url(self.source), url(target), **expected)
         path = self.folder / f"{tool}-{target.port}"
-        self.quoris("backup" if tool == "restore" else "export", "--from", url(self.source), path)
+        saving = ("backup",) if tool == "restore" else ("export", "--rdb")
+        self.quoris(*saving, path, "--from", url(self.source))
         return self.quoris(tool, path, "--to", url(target), **expected)
 
     def check_survives(self, tool, start, policy):
