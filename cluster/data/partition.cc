@@ -85,8 +85,6 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   }
   if (is_open_) begin(is_next ? last.get() : nullptr);
   if (last == nullptr) return;
-  if (last->contradicted() != nullptr && !is_primary_)
-    replica_.note_mismatch(*last->contradicted());
   if (!is_primary_ && is_replica()) replica_.note_damaged(last->read_repair().damaged_keys());
   last->end();
 }
@@ -402,27 +400,40 @@ void Partition::on(NodeNumber from, Digest& message) {
 
 template <>
 void Partition::on(NodeNumber from, ScrubHashes& message) {
-  if (leadership_ != nullptr) {
-    leadership_->on_contents(from, message);
-  } else if (from == entry_.primary.node) {
+  if (is_led_here()) {
+    leadership_->read_repair().check_leaves(message);
+  } else if (leadership_ == nullptr && from == entry_.primary.node) {
     replica_.on_contents(message, from);
+  }
+}
+
+template <>
+void Partition::on(NodeNumber from, ScrubPass& message) {
+  if (leadership_ != nullptr) {
+    leadership_->verification().on_message(from, message);
+  } else if (from == entry_.primary.node) {
+    replica_.on_scrub_pass(message, from);
   }
 }
 
 template <>
 void Partition::on(NodeNumber from, ReadCheck& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
-  context_.peers().send(from, vote_on(context_, message, replica_.is_at(message.count)));
+  ReadVote vote = vote_on(context_, message, replica_.is_at(message.count));
+  const std::optional<NodeNumber> source = unverified_source(context_, replica_);
+  if (!source) return context_.peers().send(from, vote);
+  context_.peers().send(from, ReadVoteOfCopy{std::move(vote), *source});
 }
 
 template <>
 void Partition::on(NodeNumber from, ReadVote& message) {
-  if (leadership_ == nullptr) return;
-  const bool was_outvoted = leadership_->outvoted_by().has_value();
-  leadership_->read_repair().on_vote(from, std::move(message));
-  // Pause requests before the read is answered: a write would replicate the damaged value.
-  const std::optional<NodeNumber> successor = leadership_->outvoted_by();
-  if (successor && !was_outvoted) leadership_->hand_over(*successor);
+  if (leadership_ != nullptr) leadership_->on_vote(from, std::move(message), std::nullopt);
+}
+
+template <>
+void Partition::on(NodeNumber from, ReadVoteOfCopy& message) {
+  const NodeNumber source = message.source;
+  if (leadership_ != nullptr) leadership_->on_vote(from, std::move(message), source);
 }
 
 template <>

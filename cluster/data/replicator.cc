@@ -73,6 +73,7 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
   std::set<std::string> installation_files;
   for (uint16_t i = 0; i < count(); ++i) {
     Replica& replica = partitions_[i]->replica();
+    replica.recall_copy();
     if (is_forgotten) {
       replica.forget();
     } else {
@@ -536,6 +537,7 @@ void Replicator::tick() {
   if (is_new_second) context_.recent_changes().on_second();
   access_sync_.tick();
   run_next_anti_entropy();
+  scrub_.look_for_copies();
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
 }
 

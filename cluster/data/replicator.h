@@ -194,6 +194,7 @@ class Replicator final : public store::BatchListener {
     std::optional<uint32_t> spare_replicas{};  // the minimum of Progress::spare_replicas()
     bool has_damaged_replicas = false;  // a takeover waits because a replica may have lost writes
     bool has_majorities = true;  // all of them serve, with a majority of their replicas in sync
+    bool has_tie = false;        // the replicas of one of them can't settle a value
   };
 
   [[nodiscard]] Behind behind() const;

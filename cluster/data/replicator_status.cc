@@ -21,6 +21,7 @@ Replicator::Behind Replicator::behind() const {
     const auto spare = static_cast<uint32_t>(primary->progress().spare_replicas());
     status.spare_replicas = std::min(spare, status.spare_replicas.value_or(spare));
     if (primary->takeover().is_held_by_damage()) status.has_damaged_replicas = true;
+    if (primary->has_tie()) status.has_tie = true;
   }
   return status;
 }

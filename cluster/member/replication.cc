@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/conditions/table.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
@@ -397,6 +398,8 @@ void Replication::tick_replicator() {
   const data::Replicator::Behind behind = replicator_->behind();
   parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
   parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
+  const std::string_view tie = behind.has_tie ? condition_row(Condition::value_disputed).cause : "";
+  parts_.member.conditions().set(Condition::value_disputed, std::string(tie));
   may_depart_ = !keeps_something();
   parts_.member.set_has_hints(!may_depart_);
   if (parts_.member.has_lease() && !awaits_fork()) {

@@ -17,6 +17,7 @@ struct Member;
 
 // Each has its row in kGates of features.cc. Not persisted and not sent.
 enum class Feature : uint8_t {
+  verified_refills,   // the messages ScrubPass and ReadVoteOfCopy
   independent_reads,  // a primary knows the message IndependentRead
   // Readers of stored data. These decide whether a map change is refused, and the changes in a
   // stored Raft log must replay with the result that they had, whichever releases ran then.

@@ -1,7 +1,5 @@
 #include "cluster/data/primary/leadership.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "base/invariant.h"
@@ -184,22 +182,12 @@ size_t Leadership::start_anti_entropy() {
   return nodes.size();
 }
 
-void Leadership::on_contents(NodeNumber from, const ScrubHashes& held) {
-  if (!is_active_ || outvoted_by_) return;
-  contradictions_.insert_or_assign(from, held);
-  const auto agrees = [&](NodeNumber node) {
-    const auto said = contradictions_.find(node);
-    return said != contradictions_.end() && said->second == held;
-  };
-  if (!is_majority(entry_.replicas, agrees)) return;
-  outvoted_by_ = from;
-  context_.log(
-      fmt::format("Partition {}: anti-entropy found that a value in this node's memory differs "
-                  "from that of most replicas; making node {} the primary. The majority's value is "
-                  "kept, and this node's copy will be repaired; check this machine's RAM",
-                  raw(index_), raw(from)));
-  // Pause requests at once: a write would replicate the damaged value.
-  hand_over(from);
+void Leadership::on_vote(NodeNumber from, ReadVote&& vote, std::optional<NodeNumber> source) {
+  const bool was_outvoted = outvoted_by().has_value();
+  read_repair_.on_vote(from, std::move(vote), source);
+  // Pause requests before the read is answered: a write would replicate the damaged value.
+  const std::optional<NodeNumber> successor = outvoted_by();
+  if (successor && !was_outvoted) hand_over(*successor);
 }
 
 }  // namespace quoris::data

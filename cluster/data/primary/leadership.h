@@ -21,6 +21,7 @@
 #include "cluster/data/primary/request_queue.h"
 #include "cluster/data/primary/takeover.h"
 #include "cluster/data/primary/transfer.h"
+#include "cluster/data/resync/verification.h"
 #include "cluster/data/transactions/participant.h"
 
 namespace quoris::data {
@@ -108,19 +109,16 @@ class Leadership {
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to the replicas that are in sync. Returns their number.
   size_t start_anti_entropy();
-  // Records the value hashes of a replica whose scrub found values that differ from this node's.
-  void on_contents(NodeNumber from, const ScrubHashes& held);
+  // `source` is set if the voter is unverified.
+  void on_vote(NodeNumber from, ReadVote&& vote, std::optional<NodeNumber> source);
+
+  [[nodiscard]] Verification& verification() { return verification_; }
 
   // Returns the node that should become the primary, if a majority of the replicas agree on a value
   // that differs from this node's.
-  [[nodiscard]] std::optional<NodeNumber> outvoted_by() const {
-    return outvoted_by_ ? outvoted_by_ : read_repair_.outvoted_by();
-  }
+  [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return read_repair_.outvoted_by(); }
 
-  // Returns the majority's hashes of the leaves that the scrub found corrupt here, or null.
-  [[nodiscard]] const ScrubHashes* contradicted() const {
-    return outvoted_by_ ? &contradictions_.at(*outvoted_by_) : nullptr;
-  }
+  [[nodiscard]] bool has_tie() const { return read_repair_.has_tie(); }
 
  private:
   // Advances the takeover, and starts serving requests once that is safe.
@@ -145,10 +143,7 @@ class Leadership {
   Participant participant_{context_, index_, replica_, progress_, gate_, locks_, queue_};
   ReadRepair read_repair_{context_, index_, replica_, entry_, progress_};
   Takeover takeover_{context_, index_, replica_, entry_};
-
-  // The latest differing scrub hashes of each replica.
-  std::map<NodeNumber, ScrubHashes> contradictions_;
-  std::optional<NodeNumber> outvoted_by_;
+  Verification verification_{context_, index_, replica_, entry_, progress_, read_repair_};
 };
 
 }  // namespace quoris::data

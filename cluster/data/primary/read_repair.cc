@@ -8,6 +8,8 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/data/format_keys.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -20,6 +22,9 @@ constexpr size_t kHashedBytesOfRead = size_t{64} << 10;
 constexpr size_t kHashedBytesPerReplyByte = 32;
 
 constexpr uint32_t kAllParts = std::numeric_limits<uint32_t>::max();
+
+// A read on which only an unverified replica agrees waits this long for the other votes.
+constexpr uint64_t kWitnessWaitUs = 100'000;
 
 bool are_cheap_to_hash(Context& context, PartitionIndex index, DbIndex database,
                        const std::vector<std::string>& keys, size_t reply_bytes) {
@@ -60,6 +65,12 @@ void ReadVerdict::apply_to(Answer& answer) {
 
 // --- at a replica -------------------------------------------------------------------------------
 
+std::optional<NodeNumber> unverified_source(const Context& context, const Replica& replica) {
+  const bool is_unverified = replica.copied_from() &&
+                             topology::supports(context.map(), topology::Feature::verified_refills);
+  return is_unverified ? replica.copied_from() : std::nullopt;
+}
+
 ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
   ReadVote vote{.where = check.where, .id = check.id, .hashes = {}, .reply = {}};
   if (!is_comparable && !QUORIS_PLANTED("data: a replica votes at another position")) return vote;
@@ -84,36 +95,72 @@ std::optional<uint64_t> hash_of_read(Context& context, PartitionIndex index,
 // --- at the primary -----------------------------------------------------------------------------
 
 std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t reply_bytes) {
-  Peers& peers = context_.peers();
-  std::vector<NodeNumber> voters;
-  std::vector<NodeNumber> exempt;
-  for (const NodeNumber node : progress_.in_sync_replicas()) {
-    const bool can_vote = peers.fits(node, content.size());
-    (can_vote ? voters : exempt).push_back(node);
-  }
-  const auto needs_no_vote = [&](NodeNumber node) {
-    return node == context_.self() || topology::contains(exempt, node);
-  };
-  if (voters.empty() && is_majority(entry_.replicas, needs_no_vote)) return nullptr;
+  if (entry_.replicas.size() == 1 && entry_.future.empty()) return nullptr;
   Executor::ReadKeys read = context_.executor().keys_of(content);
   if (read.keys.empty()) return nullptr;
   const DbIndex database = context_.executor().database_of(content);
   // The primary decides whether to hash values, because their memory use differs between replicas.
   const uint32_t parts =
       are_cheap_to_hash(context_, index_, database, read.keys, reply_bytes) ? kAllParts : 0;
-  std::vector<uint64_t> hashes = value_hashes(context_, index_, database, read.keys, parts);
-  const ReadCheck message{.where = {.partition = index_, .epoch = entry_.epoch},
-                          .id = ++last_id_,
-                          .count = replica_.state().position.count,
-                          .parts = parts,
-                          .keys = read.keys,
-                          .hashes = hashes,
-                          .content = read.can_replica_answer ? std::string(content) : "",
-                          .database = database};
+  return begin({.where = {},
+                .parts = parts,
+                .keys = std::move(read.keys),
+                .hashes = {},
+                .content = read.can_replica_answer ? std::string(content) : "",
+                .database = database},
+               content.size());
+}
+
+// A leaf may also differ because it has changed since, and then all votes agree.
+void ReadRepair::check_leaves(const ScrubHashes& held) {
+  if (held.bits > kLeafBitsMax || held.from + held.hashes.size() > size_t{1} << held.bits) return;
+  ReplicaStore& replica_store = context_.replica_store();
+  std::map<DbIndex, std::vector<std::string>> keys;
+  size_t bytes = 0;
+  for (uint32_t i = 0; i < held.hashes.size(); ++i) {
+    const uint32_t leaf = held.from + i;
+    if (replica_store.content_of(index_, held.bits, leaf, held.part).hash == held.hashes[i])
+      continue;
+    for (const ReplicaStore::Stored& stored :
+         replica_store.difference(index_, held.bits, {.leaf = leaf, .keys = {}}).lacking) {
+      keys[replica_store.layout().number_of(stored.db)].emplace_back(stored.entry->key());
+      bytes += stored.entry->key().size();
+    }
+  }
+  for (auto& [database, names] : keys) {
+    begin({.where = {},
+           .parts = kAllParts,
+           .keys = std::move(names),
+           .hashes = {},
+           .content = {},
+           .database = database},
+          bytes);
+  }
+}
+
+std::shared_ptr<ReadVerdict> ReadRepair::begin(ReadCheck message, size_t request_bytes) {
+  Peers& peers = context_.peers();
+  std::vector<NodeNumber> voters;
+  std::vector<NodeNumber> exempt;
+  for (const NodeNumber node : progress_.in_sync_replicas()) {
+    const bool can_vote = peers.fits(node, request_bytes);
+    (can_vote ? voters : exempt).push_back(node);
+  }
+  const auto needs_no_vote = [&](NodeNumber node) {
+    return node == context_.self() || topology::contains(exempt, node);
+  };
+  if (voters.empty() && is_majority(entry_.replicas, needs_no_vote)) return nullptr;
+  message.where = {.partition = index_, .epoch = entry_.epoch};
+  message.id = ++last_id_;
+  message.count = replica_.state().position.count;
+  message.hashes = value_hashes(context_, index_, message.database, message.keys, message.parts);
   for (const NodeNumber node : voters) peers.send(node, message);
   Check& open = checks_[last_id_];
-  open.keys = std::move(read.keys);
-  open.votes[context_.self()].hashes = std::move(hashes);
+  open.keys = std::move(message.keys);
+  open.votes[context_.self()].hashes = std::move(message.hashes);
+  if (const auto source = unverified_source(context_, replica_)) {
+    open.sources[context_.self()] = *source;
+  }
   open.awaited = std::move(voters);
   open.exempt = std::move(exempt);
   open.verdict = std::make_shared<ReadVerdict>();
@@ -122,11 +169,14 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   return open.verdict;
 }
 
-void ReadRepair::on_vote(NodeNumber from, ReadVote&& vote) {
+void ReadRepair::on_vote(NodeNumber from, ReadVote&& vote, std::optional<NodeNumber> source) {
   const auto found = checks_.find(vote.id);
   if (found == checks_.end() || std::erase(found->second.awaited, from) == 0) return;
   Check& open = found->second;
-  if (vote.hashes.size() == open.keys.size()) open.votes[from] = std::move(vote);
+  if (vote.hashes.size() == open.keys.size()) {
+    open.votes[from] = std::move(vote);
+    if (source) open.sources[from] = *source;
+  }
   count_votes(open);
   if (open.awaited.empty()) checks_.erase(found);
 }
@@ -139,7 +189,7 @@ void ReadRepair::tick() {
     const auto is_lost = [&](NodeNumber node) {
       return is_overdue || !context_.peers().is_linked(node);
     };
-    if (std::erase_if(open.awaited, is_lost) > 0) count_votes(open);
+    if (std::erase_if(open.awaited, is_lost) > 0 || open.awaits_witness) count_votes(open);
   }
   std::erase_if(checks_, [](const auto& one) { return one.second.awaited.empty(); });
 }
@@ -151,25 +201,61 @@ void ReadRepair::end() {
   }
 }
 
-std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) const {
+bool ReadRepair::has_majority(const Check& check, size_t key, uint64_t hash,
+                              bool needs_witnesses) const {
+  return is_majority(entry_.replicas, [&](NodeNumber node) {
+    const auto vote = check.votes.find(node);
+    if (vote == check.votes.end() || vote->second.hashes[key] != hash) return false;
+    const auto source = check.sources.find(node);
+    if (!needs_witnesses || source == check.sources.end() ||
+        QUORIS_PLANTED("data: a refilled replica is a witness")) {
+      return true;
+    }
+    // A copy that differs from its source doesn't repeat it.
+    const auto original = check.votes.find(source->second);
+    return original != check.votes.end() && original->second.hashes[key] != hash;
+  });
+}
+
+std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) {
   const bool have_all_voted = std::ranges::all_of(
       entry_.replicas, [&](NodeNumber node) { return check.votes.contains(node); });
   std::vector<uint64_t> winners = check.votes.at(context_.self()).hashes;
   for (size_t i = 0; i < winners.size(); ++i) {
-    const auto has_majority = [&](const auto& candidate) {
-      return is_majority(entry_.replicas, [&](NodeNumber node) {
-        const auto vote = check.votes.find(node);
-        return vote != check.votes.end() && vote->second.hashes[i] == candidate.second.hashes[i];
-      });
-    };
-    const auto winner = std::ranges::find_if(check.votes, has_majority);
-    if (winner != check.votes.end()) {
-      winners[i] = winner->second.hashes[i];
-    } else if (!have_all_voted && !QUORIS_PLANTED("data: the primary wins without a majority")) {
+    const auto winner = std::ranges::find_if(check.votes, [&](const auto& vote) {
+      return has_majority(check, i, vote.second.hashes[i], false);
+    });
+    if (winner == check.votes.end()) {
+      if (have_all_voted || QUORIS_PLANTED("data: the primary wins without a majority")) continue;
       return std::nullopt;
     }
+    winners[i] = winner->second.hashes[i];
+    const bool is_unanimous = std::ranges::all_of(
+        check.votes, [&](const auto& vote) { return vote.second.hashes[i] == winners[i]; });
+    if (is_unanimous || has_majority(check, i, winners[i], true)) continue;
+    if (check.awaited.empty()) note_tie(check.keys[i]);
+    return std::nullopt;
   }
   return winners;
+}
+
+// REQUIRES: all votes so far agree.
+bool ReadRepair::awaits_witness(const Check& check) const {
+  return !check.sources.empty() && !check.awaited.empty() &&
+         !has_majority(check, 0, check.votes.at(context_.self()).hashes[0], true) &&
+         context_.busy().working_us() < check.since_us + kWitnessWaitUs;
+}
+
+void ReadRepair::note_tie(const std::string& key) {
+  QUORIS_REACHED("data: a refill ties a vote on a value");
+  const store::Mutation named{.kind = store::MutationKind::remove, .key = key, .value = {}};
+  const std::string shown = format_keys({&named, 1});
+  if (std::exchange(tied_key_, shown) == shown) return;
+  context_.log(
+      fmt::format("Partition {}: the replicas hold different values of {}, and a refill may have "
+                  "copied the corrupt one to a majority. All values are kept, and reads of the key "
+                  "at ALL fail until you replace or delete it; check the machines' RAM",
+                  raw(index_), shown));
 }
 
 void ReadRepair::count_votes(Check& check) {
@@ -177,11 +263,14 @@ void ReadRepair::count_votes(Check& check) {
   const auto agrees = [&own](const auto& vote) { return vote.second.hashes == own; };
   const ReadVerdict::Kind undecided =
       check.awaited.empty() ? ReadVerdict::Kind::refused : ReadVerdict::Kind::disputed;
-  if (std::ranges::all_of(check.votes, agrees)) {
-    const bool has_majority = is_majority(entry_.replicas, [&](NodeNumber node) {
+  const bool is_unanimous = std::ranges::all_of(check.votes, agrees);
+  check.awaits_witness = is_unanimous && awaits_witness(check);
+  if (is_unanimous) {
+    const bool is_confirmed = is_majority(entry_.replicas, [&](NodeNumber node) {
       return check.votes.contains(node) || topology::contains(check.exempt, node);
     });
-    check.verdict->kind = has_majority ? ReadVerdict::Kind::stands : undecided;
+    check.verdict->kind =
+        is_confirmed && !check.awaits_witness ? ReadVerdict::Kind::stands : undecided;
     return;
   }
   QUORIS_REACHED("data: a read finds replicas that differ");
@@ -226,9 +315,9 @@ void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winn
     outvoted_by_ = node;
   }
   context_.log(
-      fmt::format("Partition {}: a read found that a value in this node's memory differs from that "
-                  "of most replicas; making another node the primary. The majority's value is "
-                  "kept, and this node's copy will be repaired; check this machine's RAM",
+      fmt::format("Partition {}: a value in this node's memory differs from that of most replicas; "
+                  "making another node the primary. The majority's value is kept, and this node's "
+                  "copy will be repaired; check this machine's RAM",
                   raw(index_)));
 }
 

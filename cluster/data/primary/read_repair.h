@@ -4,7 +4,10 @@
 // each replica votes with its own hashes at the same position. For each key the majority wins; if
 // all replicas have voted and there is no majority, the primary wins. A replica that lost drops the
 // key and resyncs. A primary that lost hands the partition over first, and the client gets the
-// reply of a replica that won.
+// reply of a replica that won. Keys in which the scrub finds a difference get the same vote.
+//
+// An unverified replica (resync/verification.h) may only repeat its source. A majority that needs
+// such a vote is a *tie*: every replica keeps its value, and the read is refused.
 //
 // A reply waits until a majority agrees on it. That usually costs no time, because the votes
 // precede the map check that confirms the read.
@@ -48,13 +51,19 @@ class ReadRepair {
   // Starts comparing the keys of a read with the replicas. Returns null if the read has no keys or
   // no replica can vote.
   std::shared_ptr<ReadVerdict> check(std::string_view content, size_t reply_bytes);
-  void on_vote(NodeNumber from, ReadVote&& vote);
+  // Starts comparing the keys of the leaves in which a replica's scrub hashes differ.
+  void check_leaves(const ScrubHashes& held);
+  void on_vote(NodeNumber from, ReadVote&& vote, std::optional<NodeNumber> source);
   // Stops waiting for replicas that are unreachable or silent.
   void tick();
   // Called when the epoch ends. Refuses the reads whose replies still wait for votes.
   void end();
 
   [[nodiscard]] bool is_idle() const { return checks_.empty(); }
+
+  [[nodiscard]] bool has_tie() const { return !tied_key_.empty(); }
+
+  void end_tie() { tied_key_.clear(); }
 
   // Returns the replica that should become the primary if a majority has outvoted this node.
   [[nodiscard]] std::optional<NodeNumber> outvoted_by() const { return outvoted_by_; }
@@ -67,17 +76,27 @@ class ReadRepair {
  private:
   struct Check {
     std::vector<std::string> keys;
-    std::map<NodeNumber, ReadVote> votes;  // includes this node's vote
+    std::map<NodeNumber, ReadVote> votes;      // includes this node's vote
+    std::map<NodeNumber, NodeNumber> sources;  // of the voters that are unverified
     std::vector<NodeNumber> awaited;
     std::vector<NodeNumber>
         exempt;  // in-sync replicas that can't vote; they agree unless a vote differs
     std::shared_ptr<ReadVerdict> verdict;
     uint64_t since_us = 0;
     bool is_decided = false;
+    bool awaits_witness = false;
   };
 
-  // Returns the winning hash of each key, or nothing if more votes are needed.
-  [[nodiscard]] std::optional<std::vector<uint64_t>> winners_of(const Check& check) const;
+  // `request_bytes` must fit into a voter's send queue. Returns null if no replica can vote.
+  std::shared_ptr<ReadVerdict> begin(ReadCheck message, size_t request_bytes);
+  // Returns true if most replicas have this hash for key number `key`. With `needs_witnesses`, a
+  // replica that may only repeat its source doesn't count.
+  [[nodiscard]] bool has_majority(const Check& check, size_t key, uint64_t hash,
+                                  bool needs_witnesses) const;
+  // Returns the winning hash of each key, or nothing if more votes are needed or a key is tied.
+  [[nodiscard]] std::optional<std::vector<uint64_t>> winners_of(const Check& check);
+  [[nodiscard]] bool awaits_witness(const Check& check) const;
+  void note_tie(const std::string& key);
   void count_votes(Check& check);
   void decide(Check& check, const std::vector<uint64_t>& winners);
   void step_down(const Check& check, const std::vector<uint64_t>& winners);
@@ -91,7 +110,12 @@ class ReadRepair {
   uint64_t last_id_ = 0;
   std::optional<NodeNumber> outvoted_by_;
   std::set<std::string> damaged_keys_;
+  std::string tied_key_;  // the latest one, as the log shows it
 };
+
+// Returns the replica's copied_from(), or nothing while a member's release can't verify copies.
+[[nodiscard]] std::optional<NodeNumber> unverified_source(const Context& context,
+                                                          const Replica& replica);
 
 // Returns a replica's vote in a read repair. `is_comparable` says whether the replica is in sync
 // and at the same position as the primary was.

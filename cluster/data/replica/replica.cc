@@ -121,7 +121,7 @@ void Replica::persist_state(bool drops_parts) {
 
 void Replica::leave_stream(Epoch epoch) {
   leave_sync();
-  mismatch_.reset();
+  damaged_leaves_.clear();
   fetch_source_.reset();
   successor_due_us_ = 0;
   awaits_room_ = false;
@@ -162,6 +162,9 @@ void Replica::leave_resync() {
 void Replica::leave_sync() {
   leave_resync();
   if (is_in_sync()) enter(Phase::out_of_sync);
+  has_agreed_ = false;
+  agreed_pass_.reset();
+  request_verification_us_ = 0;
 }
 
 // Ends a successful resync. Data that a takeover has fetched is from an earlier epoch.
@@ -190,7 +193,7 @@ void Replica::report_position(NodeNumber primary) {
 }
 
 void Replica::tick(NodeNumber primary) {
-  resolve_mismatch(primary);
+  drop_damaged(primary);
   // While the link is down, the last position report is still queued, so don't repeat it.
   if (is_in_sync() || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
   // The answer may be queued behind a large item. Another report would make that answer obsolete,
@@ -221,6 +224,7 @@ void Replica::drop() {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
   replica_store.clear(index_);
+  keep_copy_source(std::nullopt);
   replica_store.keep(index_, state_, context_.now_ms());
   replica_store.end();
 }
@@ -234,6 +238,7 @@ void Replica::end_for_fork() {
 void Replica::fork_from(const Replica& parent) {
   epoch_ = parent.epoch_;
   state_ = parent.state_;
+  keep_copy_source(parent.copied_from_);
   if (QUORIS_PLANTED("fork: new replicas count as complete")) state_.repair();
   if (QUORIS_PLANTED("fork: new replicas claim the newest epoch")) state_.enter(epoch_);
 }
@@ -532,6 +537,8 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   if (!receive_batch(StagedKind::removals, *removed, primary)) return;
   const auto put = replica_store.read(index_, values.batch);
   if (!put) return fail(primary);
+  if (!put->empty())
+    note_copy(primary == context_.self() ? fetch_source_.value_or(primary) : primary);
   if (!receive_batch(StagedKind::writes, *put, primary)) return;
   if (is_renamed_value && !put->empty()) resync_->renamed.note_sent(put->back());
   context_.stats().resync_keys_received += put->size();
@@ -560,73 +567,6 @@ void Replica::on_digest(const Digest& message, NodeNumber primary) {
   if (context_.replica_store().digest(index_) == message.digest) return;
   ++context_.stats().replicas_differed;
   repair(primary, Divergence::versions);
-}
-
-void Replica::on_contents(const ScrubHashes& message, NodeNumber primary) {
-  const bool is_odd = message.bits > kLeafBitsMax ||
-                      message.from + message.hashes.size() > size_t{1} << message.bits;
-  if (is_odd || !is_at(message.count)) return;
-  ScrubHashes own = message;
-  std::vector<uint32_t> differing;
-  for (uint32_t i = 0; i < message.hashes.size(); ++i) {
-    const ReplicaStore::LeafContent leaf =
-        context_.replica_store().content_of(index_, message.bits, message.from + i, message.part);
-    context_.stats().values_compared += leaf.keys;
-    own.hashes[i] = leaf.hash;
-    if (leaf.hash != message.hashes[i]) differing.push_back(message.from + i);
-  }
-  // Only one mismatch is handled at a time. The scrub's next pass finds any others again.
-  if (differing.empty() || mismatch_) return;
-  mismatch_ = ScrubMismatch{
-      .bits = message.bits, .leaves = std::move(differing), .since_us = context_.now_us()};
-  context_.peers().send(primary, own);
-}
-
-void Replica::note_mismatch(const ScrubHashes& others) {
-  mismatch_ = ScrubMismatch{.bits = others.bits, .leaves = {}, .since_us = 0};
-  for (size_t i = 0; i < others.hashes.size(); ++i) {
-    mismatch_->leaves.push_back(others.from + static_cast<uint32_t>(i));
-  }
-}
-
-void Replica::note_damaged(const std::vector<std::string>& keys) {
-  if (keys.empty()) return;
-  // Replace a pending scrub mismatch with these keys. The scrub's next pass will find it again.
-  if (!mismatch_ || mismatch_->bits != kLeafBitsMax || mismatch_->since_us != 0) {
-    mismatch_ = ScrubMismatch{.bits = kLeafBitsMax, .leaves = {}, .since_us = 0};
-  }
-  std::vector<uint32_t>& leaves = mismatch_->leaves;
-  for (const std::string& key : keys) {
-    leaves.push_back(context_.replica_store().smallest_leaf_of(index_, key));
-  }
-  std::ranges::sort(leaves);
-  leaves.erase(std::unique(leaves.begin(), leaves.end()), leaves.end());
-}
-
-void Replica::resolve_mismatch(NodeNumber primary) {
-  if (!mismatch_ || !is_in_sync() || deferred_changes_ != nullptr) return;
-  const bool has_grace = mismatch_->since_us != 0;
-  if (has_grace && context_.now_us() < mismatch_->since_us + member::timing().mismatch_grace_us)
-    return;
-  const ScrubMismatch mismatch = *std::exchange(mismatch_, std::nullopt);
-  context_.stats().leaves_differed += mismatch.leaves.size();
-  drop_leaves(mismatch.leaves, mismatch.bits);
-  repair(primary, Divergence::values);
-}
-
-void Replica::drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits) {
-  ReplicaStore& replica_store = context_.replica_store();
-  const Covered none(bits);
-  state_.lose(Completeness::partial, state_.position);
-  replica_store.begin();
-  for (const uint32_t leaf : leaves) {
-    const std::string removal = replica_store.removal_of(
-        index_, none, leaf, leaf + 1, replica_store.keys_of(index_, bits, leaf).keys);
-    const bool is_good = removal.empty() || replica_store.apply(index_, removal);
-    QUORIS_ASSERT(is_good);
-  }
-  replica_store.keep(index_, state_, context_.now_ms());
-  replica_store.end();
 }
 
 // Marks the replica as partial, and asks for a resync.

@@ -151,17 +151,24 @@ class Replica {
   void on_results(ResyncResults&& message);
   // Compares the primary's digest with the local one, and starts a resync if they differ.
   void on_digest(const Digest& message, NodeNumber primary);
-  // Compares the primary's value hashes, and sends the local ones back if they differ. If a
-  // majority sends the same, the primary hands the partition over. Otherwise the differing leaves
-  // are dropped after a grace period and resynced; a resync alone compares only versions.
+  // Compares the primary's value hashes, and sends the local ones back if they differ.
   void on_contents(const ScrubHashes& message, NodeNumber primary);
-  // Records leaves in which a majority has other values. They are dropped and resynced as soon as
-  // the replica is in sync.
-  void note_mismatch(const ScrubHashes& others);
-  // Like note_mismatch(), for keys that a read repair has found to be wrong in this replica.
+  // Records keys whose values a majority has outvoted. They are dropped as soon as the replica is
+  // in sync, because a resync alone compares only versions.
   void note_damaged(const std::vector<std::string>& keys);
   // Handles the last message of a resync. Returns true if the resync is now complete.
   [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
+
+  // --- copied values (resync/verification.h) ----------------------------------------------------
+  // Returns the node from which a resync has copied values that no scrub pass has verified since.
+  // That is node 0 if there were several.
+  [[nodiscard]] std::optional<NodeNumber> copied_from() const { return copied_from_; }
+
+  // Called at the start.
+  void recall_copy();
+  void request_verification(NodeNumber primary);
+  void on_scrub_pass(const ScrubPass& message, NodeNumber primary);
+  void note_verified();
 
   // --- work in slices ---------------------------------------------------------------------------
   struct Worked {
@@ -172,7 +179,7 @@ class Replica {
   Worked work(NodeNumber primary);
 
   // Returns true if leaves with differing values wait to be dropped. A new epoch cancels that.
-  [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
+  [[nodiscard]] bool has_scrub_mismatch() const { return !damaged_leaves_.empty(); }
 
   [[nodiscard]] bool has_work() const {
     return installation_ != nullptr || deferred_changes_ != nullptr ||
@@ -224,13 +231,6 @@ class Replica {
   // What was found to differ from the primary. The repair is counted once the replica is in sync.
   enum class Divergence : uint8_t { none, versions, values };
 
-  // Merkle tree leaves whose values differ from the primary's.
-  struct ScrubMismatch {
-    unsigned bits = 0;
-    std::vector<uint32_t> leaves;
-    uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
-  };
-
   // REQUIRES: the diagram above has this transition, and `resync_` and `installation_` are as the
   // new phase needs them.
   void enter(Phase next);
@@ -265,8 +265,10 @@ class Replica {
   void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);
 
-  void resolve_mismatch(NodeNumber primary);
-  void drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits);
+  void drop_damaged(NodeNumber primary);
+  void note_copy(NodeNumber sender);
+  // REQUIRES: a batch is open.
+  void keep_copy_source(std::optional<NodeNumber> source);
   [[nodiscard]] bool survives_flushes(std::span<const store::Mutation> batch);
   bool receive_batch(StagedKind kind, std::span<const store::Mutation> batch, NodeNumber primary);
   bool apply_resync_batch(std::span<const store::Mutation> batch, NodeNumber primary);
@@ -306,7 +308,11 @@ class Replica {
   ResyncSender resync_sender_;
 
   // The members above are used by every change. The following ones are not prefetched.
-  std::optional<ScrubMismatch> mismatch_;
+  std::set<uint32_t> damaged_leaves_;  // out of 2^kLeafBitsMax
+  std::optional<NodeNumber> copied_from_;
+  bool has_agreed_ = false;              // with all hashes of the scrub's latest pass so far
+  std::optional<uint64_t> agreed_pass_;  // the last whole pass, unless a resync has followed
+  uint64_t request_verification_us_ = 0;
   uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
   std::optional<NodeNumber> fetch_source_;  // of this epoch's latest fetch

@@ -1,6 +1,9 @@
 #include "cluster/data/resync/scrub.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -13,41 +16,73 @@ constexpr size_t kLookupsPerTick = 100;
 // The cost of one part of a large value, in key lookups.
 constexpr size_t kLookupsPerPart = 200;
 
+// Longer: a refilled replica becomes a witness later. Shorter: more scans of all partitions.
+constexpr uint64_t kCopySearchUs = 100'000;
+
 }  // namespace
 
 void Scrub::next_partition() {
-  ++partition_;
+  Partition& partition = *partitions_[partition_];
+  if (std::exchange(whole_in_, std::nullopt)) partition.leadership().verification().end_pass();
+  is_running_ = ++partition_ < partitions_.size();
   position_ = 0;
   part_ = 0;
 }
 
+void Scrub::look_for_copies() {
+  if (++ticks_ % member::ticks_in(kCopySearchUs) != 0) return;
+  is_verification_due_ = false;
+  for (const auto& partition : partitions_) {
+    if (partition->primary_role() == nullptr) {
+      partition->replica().request_verification(partition->entry().primary.node);
+    } else if (partition->is_led_here() && partition->leadership().verification().is_due()) {
+      is_verification_due_ = true;
+    }
+  }
+}
+
+bool Scrub::begin_pass(uint64_t every_us) {
+  if (every_us != 0 && began_us_ == 0) began_us_ = context_.now_us();
+  is_periodic_ = every_us != 0 && context_.now_us() >= began_us_ + every_us;
+  if (is_periodic_) began_us_ = context_.now_us();
+  partition_ = 0;
+  is_running_ = std::exchange(is_verification_due_, false) || is_periodic_;
+  return is_running_;
+}
+
 void Scrub::go_on(uint64_t every_us) {
-  if (every_us == 0) return;
-  if (began_us_ == 0) {
-    began_us_ = context_.now_us();
-    partition_ = partitions_.size();
-  }
-  if (partition_ == partitions_.size()) {
-    if (context_.now_us() < began_us_ + every_us) return;
-    began_us_ = context_.now_us();
-    partition_ = 0;
-  }
+  if (every_us == 0) is_periodic_ = false;
+  if (!is_running_ && !begin_pass(every_us)) return;
   if (debt_ >= kLookupsPerTick) {
     debt_ -= kLookupsPerTick;
     return;
   }
   size_t lookups = debt_;
-  while (lookups < kLookupsPerTick && partition_ < partitions_.size()) {
+  while (lookups < kLookupsPerTick && is_running_) {
     lookups += read_some(PartitionIndex{static_cast<uint16_t>(partition_)});
   }
   debt_ = lookups - std::min(lookups, kLookupsPerTick);
 }
 
+std::vector<NodeNumber> Scrub::receivers(Partition& partition) {
+  const bool is_first = position_ == 0 && part_ == 0;
+  const std::optional<Epoch> whole_in = std::exchange(whole_in_, std::nullopt);
+  if (!partition.is_led_here()) return {};
+  const Verification& verification = partition.leadership().verification();
+  if (!is_periodic_ && !(is_first ? verification.is_due() : whole_in.has_value())) return {};
+  std::vector<NodeNumber> nodes = partition.leadership().progress().in_sync_replicas();
+  std::erase_if(nodes, [this](NodeNumber node) { return !context_.peers().has_heard(node); });
+  const Epoch epoch = partition.entry().epoch;
+  const auto receives = [&nodes](NodeNumber node) { return topology::contains(nodes, node); };
+  if ((is_first || whole_in == epoch) && std::ranges::all_of(verification.others(), receives)) {
+    whole_in_ = epoch;
+  }
+  return nodes;
+}
+
 size_t Scrub::read_some(PartitionIndex index) {
   Partition& partition = *partitions_[raw(index)];
-  std::vector<NodeNumber> nodes;
-  if (partition.is_led_here()) nodes = partition.leadership().progress().in_sync_replicas();
-  std::erase_if(nodes, [this](NodeNumber node) { return !context_.peers().has_heard(node); });
+  const std::vector<NodeNumber> nodes = receivers(partition);
   ReplicaStore& replica_store = context_.replica_store();
   if (nodes.empty() || replica_store.is_empty(index)) {
     next_partition();

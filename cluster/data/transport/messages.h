@@ -517,6 +517,22 @@ struct ScrubHashes {
       kFields{};
 };
 
+// The steps by which a scrub pass verifies copied values (resync/verification.h).
+struct ScrubPass {
+  enum class Step : uint8_t {
+    requested = 1,  // an unverified replica asks for a pass
+    ended = 2,      // the primary has sent all hashes
+    agreed = 3,     // the replica has found them all equal to its own
+    confirmed = 4,  // the primary reports that all replicas have
+  };
+
+  PartitionEpoch where;
+  uint64_t pass = 0;
+  Step step = Step::requested;
+
+  static constexpr FieldList<&ScrubPass::where, &ScrubPass::pass, &ScrubPass::step> kFields{};
+};
+
 // --- client-side caching -------------------------------------------------------------------------
 
 // Subscribes to the keys that the receiver changes, or unsubscribes (invalidations.h).
@@ -644,6 +660,15 @@ struct ReadVote {
       kFields{};
 };
 
+// The vote of an unverified replica. `source` is its Replica::copied_from().
+struct ReadVoteOfCopy : ReadVote {
+  NodeNumber source{0};
+
+  static constexpr FieldList<&ReadVote::where, &ReadVote::id, &ReadVote::hashes, &ReadVote::reply,
+                             &ReadVoteOfCopy::source>
+      kFields{};
+};
+
 // The receiver's values of these keys were outvoted. It drops them and resyncs.
 struct RepairKeys {
   PartitionEpoch where;
@@ -697,17 +722,16 @@ struct TransferNotice {
   static constexpr FieldList<&TransferNotice::awaits_disk> kFields{};
 };
 
-using Item =
-    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
-                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
-                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
-                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
-                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
-                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
-                 TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
-                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
-                 Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery,
-                 TransferNotice, ResyncSize, CommitPositions, IndependentRead>;
+using Item = std::variant<
+    Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync, LeafHashes,
+    DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest, MapCheckReply, Hint,
+    ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
+    EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription, ChangedKeys,
+    AccessClocks, Cancellation, ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor,
+    DescentStart, TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
+    ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
+    Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery, TransferNotice,
+    ResyncSize, CommitPositions, ScrubPass, ReadVoteOfCopy, IndependentRead>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

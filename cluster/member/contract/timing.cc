@@ -43,8 +43,6 @@ constexpr std::string_view check_relations(const Timing& t, const Timeouts& time
   QUORIS_RELATION(2 * t.move_report_retry_us < t.transfer_pause_us);
   QUORIS_RELATION(2 * t.transfer_pause_us <= t.transfer_retry_us);
   QUORIS_RELATION(2 * t.balance_interval_us < t.stop_transfer_wait_us);
-  // A corrupt primary steps down before the replicas drop their values.
-  QUORIS_RELATION(t.transfer_pause_us + t.balance_interval_us < t.mismatch_grace_us);
   // A node without a lease first refuses requests, then reports not ready, then drops clients.
   QUORIS_RELATION(t.cut_off_after_us < t.readiness_grace_us);
   QUORIS_RELATION(t.readiness_grace_us < t.isolated_after_us);

@@ -82,10 +82,6 @@ struct Timing {
   uint64_t position_retry_us = 20'000;
   // A resync is abandoned if the sender is silent for this long.
   uint64_t resync_sender_timeout_us = 5'000'000;
-  // After a scrub mismatch, a replica waits this long before dropping its values, in case the
-  // primary is the corrupt one and steps down. A shorter wait could drop the majority's correct
-  // values. A longer one keeps a corrupt value for longer.
-  uint64_t mismatch_grace_us = 2'000'000;
   // A resync whose receiver is silent for this long is abandoned.
   uint64_t resync_receiver_timeout_us = 5'000'000;
 

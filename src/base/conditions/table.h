@@ -44,6 +44,7 @@ enum class Condition : uint8_t {
   index_catalog_damaged,
   index_change_withdrawn,
 
+  value_disputed,
   second_cluster,
   possible_loss,
   possible_loss_tolerated,

@@ -652,7 +652,7 @@ constexpr SettingRow kRows[] = {
      .help = "Seconds between anti-entropy checks of each replica. A replica that differs from "
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A background scrub also rereads and compares the values in memory, "
-             "which takes a few milliseconds per second. 0: never."},
+             "which takes a few milliseconds per second. 0: only once after a refill."},
     {.name = "rebalance-rate",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

@@ -31,6 +31,7 @@ namespace quoris::sim {
   X(copies_slow_resync, "copies: resyncs run in tiny slices") \
   X(damage_read, "damaged-values: a read shows damage on half of the replicas") \
   X(damage_repair, "damaged-values: half of the replicas have the damage (skipped)") \
+  X(damage_tie, "damaged-values: an unverified replica ties the vote (skipped)") \
   X(health_fault, "health: a member is degraded after a fault") \
   X(health_flapping, "health: a member is flapping after two faults") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \

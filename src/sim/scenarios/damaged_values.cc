@@ -5,7 +5,8 @@
 // are over the reads must repair it. The values are strings and lists, some large or with a TTL.
 //
 // A resync copies what the primary has, damaged or not. So a round is excused once the damage has
-// reached half of the partition's replicas: the others can no longer outvote it.
+// reached half of the partition's replicas: the others can no longer outvote it. If the primary
+// reports a tie, because a majority needs an unverified replica, only the repair is excused.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "base/text.h"
 #include "sim/check/copies_checker.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
@@ -72,6 +74,7 @@ class DamagedValuesScenario final : public ClientScenario {
     Words items = {};                   // a string has one
     std::set<NodeNumber> damaged = {};  // the members that have ever had the damage
     bool is_excused = false;
+    bool is_tied = false;
     bool is_read = false;
     Epoch epoch{0};  // in which it was damaged
     uint64_t read_from_us = 0;
@@ -137,7 +140,7 @@ class DamagedValuesScenario final : public ClientScenario {
   void watch() {
     if (is_finished()) return;
     Round& round = *round_;
-    if (excuse_if(round.is_excused, Excuse::damage_repair) || !needs_repair(round)) {
+    if (is_repair_excused(round) || !needs_repair(round)) {
       return end_round(*std::exchange(round_, nullptr));
     }
     const topology::ClusterMap* const map = newest_map(world());
@@ -147,6 +150,17 @@ class DamagedValuesScenario final : public ClientScenario {
       read(writer_, [] {});
     }
     writer_.after(round.is_read ? kReadPauseMaxUs : kLookUs, [this] { watch(); });
+  }
+
+  [[nodiscard]] bool is_repair_excused(const Round& round) {
+    return excuse_if(round.is_excused, Excuse::damage_repair) ||
+           excuse_if(round.is_tied, Excuse::damage_tie);
+  }
+
+  void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view line) override {
+    if (round_ == nullptr) return;
+    const std::string tie = "different values of " + quote_for_display(round_->key);
+    if (line.find(tie) != std::string_view::npos) round_->is_tied = true;
   }
 
   void end_round(const Round& round) {
@@ -180,8 +194,7 @@ class DamagedValuesScenario final : public ClientScenario {
   }
 
   void await_repair(uint64_t until_us) {
-    if (round_ != nullptr && !excuse_if(round_->is_excused, Excuse::damage_repair) &&
-        needs_repair(*round_)) {
+    if (round_ != nullptr && !is_repair_excused(*round_) && needs_repair(*round_)) {
       if (world().now_us() < until_us) {
         return read(writer_, [this, until_us] {
           writer_.after(kReadPauseMaxUs, [this, until_us] { await_repair(until_us); });

@@ -44,7 +44,6 @@ constexpr std::array kDurationRows = {
     QUORIS_DURATION(access_scan_interval_us),
     QUORIS_DURATION(position_retry_us),
     QUORIS_DURATION(resync_sender_timeout_us),
-    QUORIS_DURATION(mismatch_grace_us),
     QUORIS_DURATION(resync_receiver_timeout_us),
     QUORIS_DURATION(hint_silence_us),
     QUORIS_DURATION(hint_floor_interval_us),

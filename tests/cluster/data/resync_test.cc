@@ -193,7 +193,7 @@ TEST_CASE("walk: whenever a node is killed, a start finds the old copy or the ne
     olds += is_old ? 1 : 0;
     CHECK(values == (is_old ? "oldoldold" : "newnew-"));
     CHECK((is_old || found.state == target));
-    CHECK(found.store.db(state_db_of(1)).size() == 1);
+    CHECK(found.store.db(state_db_of(1)).size() == 2);  // the state, and the values' source
   }
   CHECK(olds >= 3);
 }

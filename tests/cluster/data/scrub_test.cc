@@ -45,14 +45,15 @@ TEST_CASE("review: a value that changed without a write is dropped and fetched",
   CHECK(bench.replica().is_in_sync());
 
   bench.say(kSecond, good);
-  // Most copies may hold the same, and then another node leads soon.
   const std::vector<ScrubHashes> told = bench.heard<ScrubHashes>(kSecond);
   REQUIRE(told.size() == 1);
   CHECK(told[0].count == good.count);
   CHECK(told[0].hashes != good.hashes);
-  bench.pass(1'900);
+  // Only a vote shows whose value is corrupt.
+  bench.pass(5'000);
   CHECK(bench.value_of("a") == "rotten");
-  bench.pass(100);
+  bench.say(kSecond, RepairKeys{.where = bench.where(), .keys = {"a"}});
+  bench.pass(25);
   CHECK_FALSE(bench.replica().is_in_sync());
   CHECK(bench.replicator->total().leaves_differed == 1);
   CHECK(bench.value_of("a") == "-");
@@ -80,16 +81,18 @@ TEST_CASE("review: a primary that most copies contradict is to be replaced", "[d
   Bench bench;
   lead(bench);
   bench.ask(kSecond, 1, "SET a x");
-  const auto contradict = [&](NodeNumber node, uint64_t count, uint64_t hash) {
-    bench.say(node, ScrubHashes{.where = bench.where(), .count = count, .hashes = {hash}});
+  bench.say(kSecond, contents_of(bench, 1));
+  CHECK(bench.heard<ReadCheck>(kSecond).empty());
+  bench.say(kSecond, ScrubHashes{.where = bench.where(), .count = 1, .hashes = {5}});
+  const ReadCheck check = bench.heard<ReadCheck>(kThird).at(0);
+  CHECK(check.keys == std::vector<std::string>{"a"});
+  const auto contradict = [&](NodeNumber node) {
+    bench.say(node, ReadVote{.where = check.where, .id = check.id, .hashes = {7}, .reply = {}});
     return bench.replicator->outvoted_by(PartitionIndex{0});
   };
-  CHECK_FALSE(contradict(kSecond, 1, 5));
-  // One copy more than once, and copies that hold different things, are no majority.
-  CHECK_FALSE(contradict(kSecond, 1, 5));
-  CHECK_FALSE(contradict(kThird, 1, 6));
-  CHECK_FALSE(contradict(kThird, 2, 5));
-  CHECK(contradict(kThird, 1, 5) == kThird);
+  CHECK_FALSE(contradict(kSecond));
+  CHECK_FALSE(contradict(kSecond));
+  CHECK(contradict(kThird) == kSecond);
   // Requests wait for the handover.
   bench.ask(kSecond, 2, "SET a y");
   CHECK(bench.value_of("a") == "x");
