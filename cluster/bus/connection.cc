@@ -43,6 +43,13 @@ std::string Connection::nonce() const {
   return bytes;
 }
 
+LocalNode Connection::local_node() const {
+  LocalNode local = context_.local;
+  local.facts.wall_us = context_.clock.wall_us();
+  if (stream_->is_local()) local.lacks_secret = false;
+  return local;
+}
+
 // --- beginnings and ends --------------------------------------------------------------------
 
 void Connection::call(Transport& transport, const Target& target) {
@@ -57,19 +64,15 @@ void Connection::take(std::unique_ptr<Stream> stream) {
   QUORIS_ASSERT(state_ == State::calling && stream_ == nullptr);
   stream_ = std::move(stream);
   peer_address_ = stream_->peer_address();
-  LocalNode local = context_.local;
-  local.facts.wall_us = context_.clock.wall_us();
-  handshake_.emplace(Handshake::await(local, nonce()));
+  handshake_.emplace(Handshake::await(local_node(), nonce()));
   state_ = State::shaking_hands;
   deadline_ns_ = context_.clock.monotonic_ns() + context_.options.greeting_us * kNsPerUs;
 }
 
 void Connection::on_connected() {
   if (state_ != State::calling) return;
-  LocalNode local = context_.local;
-  local.facts.wall_us = context_.clock.wall_us();
   handshake_.emplace(Handshake::begin(
-      local, {.link = target_->link, .expected_identity = target_->identity}, nonce()));
+      local_node(), {.link = target_->link, .expected_identity = target_->identity}, nonce()));
   state_ = State::shaking_hands;
   deadline_ns_ = context_.clock.monotonic_ns() + context_.options.handshake_us * kNsPerUs;
   say(handshake_->frame());

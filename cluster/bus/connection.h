@@ -206,6 +206,8 @@ class Connection final : public ConnectHandler {
   void note_output(size_t bytes);
   void forget_sent();
   [[nodiscard]] std::string nonce() const;
+  // This node, for a handshake that begins now. REQUIRES: the stream is connected.
+  [[nodiscard]] LocalNode local_node() const;
   [[nodiscard]] resp::RequestLimits read_limits() const;
 
   Context context_;

@@ -194,6 +194,13 @@ bool Handshake::take_greeting(const Greeting& greeting) {
     notice_ = {Refusal::itself, "this is the calling node's own address"};
     return false;
   }
+  if (local_.lacks_secret && !QUORIS_PLANTED("bus: any machine connects without a secret")) {
+    notice_ = {Refusal::secret,
+               fmt::format("{} has no cluster-secret, so it connects only over loopback: give all "
+                           "nodes the same cluster-secret",
+                           local_.facts.name)};
+    return false;
+  }
   return true;
 }
 

@@ -5,7 +5,7 @@
 // nonce. So the secret never travels, and a proof is worth nothing in another direction, on another
 // link, between other nodes, for another version or at another time. Who began the connection
 // proves first: a stranger who calls gets no proof to guess secrets against. Without a secret on
-// both sides nothing is proven, which is fine where only trusted nodes reach the port. What is said
+// both sides nothing is proven, so by default only loopback peers are admitted then. What is said
 // once the link is open is not protected: whoever can change packets between nodes needs TLS
 // against him.
 //
@@ -34,6 +34,8 @@ struct LocalNode {
   // Also accepted from callers, while the secret is being changed. Empty: callers without a secret.
   // The called side answers with the secret that the caller has proved.
   std::optional<std::string> alternate_secret{};
+  // Refuses every peer. Connection clears it for a peer that is reached over loopback.
+  bool lacks_secret = false;
 };
 
 struct Notice {

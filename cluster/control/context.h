@@ -32,6 +32,9 @@ struct Self {
   // The directory has started so often without its cluster that its tokens can't expose a copy.
   bool has_outrun_tokens = false;
 
+  // Without any secret or an opt-out, the node connects only over loopback.
+  [[nodiscard]] bool lacks_secret() const { return file.secret.empty() && !alternate_secret; }
+
   [[nodiscard]] topology::Newcomer as_new_member() const;
   // Writes the node file durably.
   [[nodiscard]] Status save(Disk& disk) const;

@@ -167,7 +167,8 @@ std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
 }
 
 void Control::on_refused(const bus::RefusalReport& report) {
-  const bool is_trusted = !report.by_peer || report.proven || self_.file.secret.empty();
+  const bool is_trusted =
+      !report.by_peer || report.proven || link_secret(self_.file.secret).empty();
   if (is_quarantined()) {
     if (is_trusted) quarantine_->on_refused(report);
     return;

@@ -46,7 +46,8 @@ void PeerDirectory::update_bus() {
   bus::LocalNode local = links_.local();
   local.cluster = self.file.cluster_name;
   local.cluster_id = self.file.cluster_id;
-  local.secret = self.file.secret;
+  local.secret = link_secret(self.file.secret);
+  local.lacks_secret = self.lacks_secret();
   local.alternate_secret = self.alternate_secret;
   local.facts.identity = self.identity;
   local.facts.number = self.number;

@@ -26,7 +26,7 @@ struct StartMode {
 
 struct StartConfig {
   std::string cluster_name;
-  std::optional<std::string> secret;  // empty: none
+  std::optional<std::string> secret;  // see NodeFile::secret
   std::string name;                   // --node-id; drawn if the directory has none
   std::string announce_host;          // where others reach this node; else it is found out
   std::string bind_host;              // the one address that it listens on, if it is only one

@@ -12,7 +12,7 @@ import unittest
 from support import namespaces
 from support.cluster import (DOWN_S, FAILOVER_S, JOIN_S, LEAVE_S, RETURN_S, SHARDED, START_S,
                              ClusterTest)
-from support.harness import PEERS, need_oracle, quoris_is_oracle
+from support.harness import PEERS, need_oracle, quoris_is_oracle, wait_until
 from support.resp import Client
 
 RUN_DEADLINE_S = 60
@@ -665,14 +665,13 @@ class Refusals(ClusterTest):
                          f"{address} is warned of", JOIN_S)
         self.assertEqual(lost.output().count("The seed 127.0.0.1:1 "), 1)
 
-    def test_a_cluster_port_that_is_open_to_all_is_warned_of(self):
-        everywhere = ("--bind", "0.0.0.0")
-        for arguments, is_warned in ((everywhere, True), ((), False),
-                                     ((*everywhere, "--cluster-secret", "sesame"), False)):
-            with self.subTest(arguments):
-                node = self.cluster(1, *arguments, "--user", "app on >word").nodes[0]
-                self.assertEqual("anyone who can reach it can join" in node.output(), is_warned)
-                self.assertEqual("no-cluster-secret" in node.ask("INFO", "conditions"), is_warned)
+    def test_a_cluster_port_that_is_open_to_all_has_a_notice(self):
+        for host, secret, has_notice in (("0.0.0.0", "none", True), ("127.0.0.1", "none", False),
+                                         ("0.0.0.0", "", False), ("0.0.0.0", "sesame", False)):
+            node = self.cluster().add("--bind", host, "--cluster-secret", secret)
+            node.begin()
+            conditions = wait_until(lambda: node.ask("INFO", "conditions"), "it answers")
+            self.assertEqual("no-cluster-secret" in conditions, has_notice, (host, secret))
 
     def test_all_nodes_come_back_with_new_addresses(self):
         cluster = self.cluster(3)

@@ -93,6 +93,8 @@ class Node(Server):
                       "--cluster-port", str(self.cluster_port)]
             for seed in self.seeds:
                 words += ["--seed", seed]
+            if self.place:
+                words += ["--cluster-secret", "between the namespaces"]
             words += self.arguments
         return [*words, *self.more]
 

@@ -135,7 +135,7 @@ uint16_t announced_tls_port(const SettingValues& values) {
 
 std::optional<std::string> alternate_secret(const SettingValues& values) {
   if (values.cluster_secret_alternate.empty()) return std::nullopt;
-  return values.cluster_secret_alternate == "none" ? "" : values.cluster_secret_alternate;
+  return control::link_secret(values.cluster_secret_alternate);
 }
 
 // The one address that others can reach it at; empty if there are several, or all.
@@ -339,8 +339,8 @@ Status ClusterEdge::listen() {
 }
 
 void ClusterEdge::start() {
-  warn_of_open_port();
   member_->start();
+  warn_of_open_port();
 }
 
 void ClusterEdge::warn_of_open_port() {
@@ -355,22 +355,10 @@ void ClusterEdge::warn_of_open_port() {
     return control::is_loopback(address.substr(address.starts_with('-') ? 1 : 0));
   };
   if (std::ranges::all_of(values.bind, is_local)) return;
-  std::string secret = values.cluster_secret;
-  if (!context_.settings.is_given("cluster-secret")) {
-    const auto kept = control::read_node_file(context_.disk, context_.directory.path());
-    if (kept && *kept) secret = (*kept)->secret;
-  }
-  if (!secret.empty()) return;
-  const bool needs_certificate = values.tls_cluster && !values.tls_cluster_accept_plain;
-  if (!needs_certificate && (!values.requirepass.empty() || !values.users.empty())) {
+  const bus::LocalNode& local = member_->links().local();
+  if (local.secret.empty() && !local.lacks_secret) {
     member_->conditions().raise(Condition::no_cluster_secret);
   }
-  if (std::ranges::none_of(values.bind, &server::special::is_every_interface)) return;
-  log_.write(LogLevel::warning,
-             "cluster port {} is open on every interface, and there is no cluster-secret: anyone "
-             "who can reach it can join the cluster. Start all nodes with the same "
-             "--cluster-secret, or with --bind 127.0.0.1 if all of them are on this machine",
-             values.cluster_port);
 }
 
 void ClusterEdge::breathe() {

@@ -179,7 +179,7 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
         "cluster: the configured cluster-secret differs from the one in the data directory; using "
         "the configured one, which will be saved once another member accepts it");
   }
-  if (Status usable = check_secret(self_.file.secret); !usable) return usable.error();
+  if (Status usable = check_secret(link_secret(self_.file.secret)); !usable) return usable.error();
   if (Status usable = check_secret(config_.alternate_secret.value_or("")); !usable)
     return usable.error();
   const bool has_others = peers_.known_map().members.size() > 1;
@@ -248,8 +248,10 @@ Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) 
   if (report.began_here && report.notice.reason == bus::Refusal::secret) {
     const Condition wait =
         context_.phase == Phase::joining ? Condition::joining : Condition::no_majority;
-    context_.conditions.raise(wait, fmt::format("{}: its cluster-secret differs from a peer's",
-                                                condition_row(wait).cause));
+    context_.conditions.raise(
+        wait, fmt::format("{}: {}", condition_row(wait).cause,
+                          self_.lacks_secret() ? "it has no cluster-secret"
+                                               : "its cluster-secret differs from a peer's"));
   }
   // A node may be one of its own seeds, but should not be the only one.
   const bool is_self = report.notice.reason == bus::Refusal::itself;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/disk.h"
@@ -18,13 +19,21 @@ namespace quoris::control {
 
 inline constexpr const char* kNodeFileName = "quoris.cluster";
 
+// The value of `cluster-secret` that admits nodes of all machines without a secret.
+inline constexpr std::string_view kNoSecret = "none";
+
+// Returns what the handshake proves for this value of `cluster-secret`. Empty: nothing.
+[[nodiscard]] inline std::string link_secret(const std::string& secret) {
+  return secret == kNoSecret ? std::string() : secret;
+}
+
 struct NodeFile {
   std::string cluster_name;
-  std::string cluster_id;  // empty until the node has joined
-  NodeNumber number{0};    // 0 until the node has joined
-  BootNumber boot{0};      // of the process that wrote the file
-  std::string name;        // --node-id
-  std::string secret;
+  std::string cluster_id;     // empty until the node has joined
+  NodeNumber number{0};       // 0 until the node has joined
+  BootNumber boot{0};         // of the process that wrote the file
+  std::string name;           // --node-id
+  std::string secret;         // as configured, so it may be kNoSecret
   std::string announce_host;  // empty: detected
   std::string rack;
   uint8_t weight = 1;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/planted.h"
+#include "cluster/control/peer_directory.h"
 #include "cluster/topology/node_name.h"
 #include "cluster/topology/split.h"
 #include "persistence/identity.h"
@@ -51,6 +52,21 @@ Status check_names(const NodeFile& file, const StartConfig& config) {
   if (differs(file.name, config.name)) return contradiction("node-id", file.name, config.name);
   if (differs(file.cluster_name, config.cluster_name)) {
     return contradiction("cluster-name", file.cluster_name, config.cluster_name);
+  }
+  return ok();
+}
+
+// Without a secret the node would refuse that member, and never serve.
+Status check_remote_members(const Self& self, const topology::ClusterMap& map) {
+  if (!self.lacks_secret()) return ok();
+  for (const topology::Member& member : map.members) {
+    if (member.number == self.number || is_loopback(member.addresses.host)) continue;
+    return Error{
+        Errc::invalid_argument,
+        fmt::format("the member {} is at {}, but without a cluster-secret nodes connect only over "
+                    "loopback. Give all nodes a secret (see \"Change the cluster secret\" in "
+                    "docs/security.md), or set `cluster-secret none` to admit any machine",
+                    member.name, member.addresses.host)};
   }
   return ok();
 }
@@ -123,6 +139,7 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   }
   self.file = apply_flags(stored.file, config, self.identity);
   self.alternate_secret = config.alternate_secret;
+  if (Status status = check_remote_members(self, known_map); !status) return status.error();
   self.file.boot = BootNumber{raw(self.file.boot) + 1};
   std::vector<uint64_t>& tokens = self.file.tokens;
   tokens.push_back(config.token);

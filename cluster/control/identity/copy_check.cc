@@ -32,7 +32,7 @@ void CopyCheck::run(Transport& transport, const topology::ClusterMap& map,
   }
   passed_ = std::move(passed);
   caller_.cluster = self.file.cluster_name;
-  caller_.secret = self.old_secret.value_or(self.file.secret);
+  caller_.secret = link_secret(self.old_secret.value_or(self.file.secret));
   caller_.facts.identity = fmt::format("{:0{}x}", self.file.tokens.back(), bus::kIdentityDigits);
   deadline_us_ = context_.now_us() + kCopyCheckUs;
   step_after(kCopyCheckUs);

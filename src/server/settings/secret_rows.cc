@@ -12,7 +12,8 @@ constexpr SettingRow kSecretRows[] = {
      .flags = not_in_redis | immutable | sensitive,
      .kind = Text{.field = &V::cluster_secret, .rule = Text::Rule::line},
      .help = "Shared secret with which nodes authenticate each other; it is never sent. Empty: "
-             "anyone who can reach the cluster port may join. `ps` shows a flag briefly, so "
+             "nodes connect only over loopback. `none`: any machine may join. `ps` shows a flag "
+             "briefly, so "
              "prefer the config file or `QUORIS_CLUSTER_SECRET`. The secret is saved in the data "
              "directory."},
     {.name = "cluster-secret-alternate",

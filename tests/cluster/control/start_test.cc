@@ -6,6 +6,7 @@
 
 #include "cluster/raft/raft_files.h"
 #include "tests/cluster/control/control_world.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control::testing {
 namespace {
@@ -278,7 +279,7 @@ TEST_CASE("control: a wrong secret at a restart is not kept", "[control]") {
   settle_start(world);
   TestNode& node = world.node(1);
   node.kill();
-  node.config.secret = GENERATE("guessed", "");
+  node.config.secret = GENERATE("guessed", "none");
   REQUIRE(node.start());
   world.advance_ms(3'000);
   CHECK(node.has_logged("cluster-secret differs from the one in the data directory"));
@@ -289,8 +290,32 @@ TEST_CASE("control: a wrong secret at a restart is not kept", "[control]") {
   settle_start(world);
 }
 
+TEST_CASE("control: without a secret, a node of another machine is refused", "[control]") {
+  fails_with("bus: any machine connects without a secret");
+  ControlWorld world(2);
+  const size_t closed = GENERATE(0, 1);  // the called side, or the caller
+  world.node(closed).config.secret = "";
+  world.node(1 - closed).config.secret = "none";
+  world.start_all();
+  world.advance_ms(3'000);
+  CHECK(world.control(0).map().members.size() == 1);
+  CHECK(world.node(1).has_logged("has no cluster-secret"));
+}
+
+TEST_CASE("control: a member with remote peers needs a secret to start", "[control]") {
+  ControlWorld world(3);
+  world.start_all();
+  settle_start(world);
+  TestNode& node = world.node(1);
+  node.kill();
+  node.config.secret = "";
+  CHECK(has(refusal(node), "cluster-secret none"));
+  node.config.alternate_secret = "secret";
+  CHECK(node.start());
+}
+
 TEST_CASE("control: a secret is another one once all nodes were started with it", "[control]") {
-  const std::string secret = GENERATE("another", "");
+  const std::string secret = GENERATE("another", "none");
   ControlWorld world(GENERATE(1, 3));
   world.start_all();
   settle_start(world);
