@@ -75,6 +75,12 @@ data:
       touch quoris.removed
     }
 
+    if [[ $ONLY_SEED == "$QUORIS_NODE_ID".* ]]; then
+      export QUORIS_BOOTSTRAP_EXPECT=1
+    elif [ -n "$ONLY_SEED" ]; then
+      export QUORIS_SEED=$ONLY_SEED
+    fi
+
     request="$(dirname "$0")/recovery"
     if [ -s "$request" ]; then
       read -r survivor lost_cluster consent <"$request"

@@ -62,6 +62,7 @@ struct RefusalReport {
   bool by_peer = false;
   bool proven = false;  // a refusal by the peer that knows the secret (where there is one)
   bool began_here = false;
+  std::string cluster_id{};  // of the other side, if it has named one
 };
 
 // Whose bus it is. May call the bus from within, but for receive(), flush() and stop().

@@ -397,7 +397,8 @@ void Bus::report_refusal(const Connection& connection) {
                        .notice = connection.notice(),
                        .by_peer = connection.refused_by_peer(),
                        .proven = connection.refusal_is_proven(),
-                       .began_here = connection.began_here()};
+                       .began_here = connection.began_here(),
+                       .cluster_id = connection.handshake().peer_cluster_id()};
   const bool is_routine = is_part_of_replacement(connection, local());
   const std::string what = fmt::format("{} {} {} {}", is_routine, report.by_peer,
                                        report.node.identity, report.notice.text);

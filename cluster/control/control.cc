@@ -194,6 +194,12 @@ void Control::on_refused(const bus::RefusalReport& report) {
   }
   peers_.on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
+  if (is_trusted && forming_.is_claim(report)) {
+    restart(StartMode::Kind::diverged,
+            fmt::format("it has created a cluster from an empty data directory, but {} at {} "
+                        "belongs to another cluster, which has a member at this address",
+                        report.node.name, report.address));
+  }
 }
 
 void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {

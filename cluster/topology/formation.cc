@@ -33,6 +33,11 @@ size_t expected_members(const ClusterMap& map) {
   return std::max<size_t>(map.get(kBootstrapExpectSetting).value_or(0), 1);
 }
 
+bool is_lone_founding(const ClusterMap& map) {
+  return is_forming(map) && map.get(kBootstrapExpectSetting).value_or(0) == 0 &&
+         raw(map.next_number) <= 2;
+}
+
 std::vector<NodeNumber> members_awaiting_replicas(const ClusterMap& map) {
   std::set<NodeNumber> awaiting;
   const auto add_new = [&awaiting](const Partition& from, const std::vector<NodeNumber>& to) {

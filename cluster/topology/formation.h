@@ -22,6 +22,9 @@ namespace quoris::topology {
 // Returns bootstrap-expect, and 1 if it is not set.
 [[nodiscard]] size_t expected_members(const ClusterMap& map);
 
+// True while a cluster without bootstrap-expect has never had a second member.
+[[nodiscard]] bool is_lone_founding(const ClusterMap& map);
+
 // Returns the members that have yet to receive a replica, by a move that is under way or planned.
 // While moves are paused, only the planned moves that restore redundancy count. Sorted. Makes a
 // plan, so it is too slow for a request path.

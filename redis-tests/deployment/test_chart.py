@@ -97,6 +97,23 @@ class Rendered(unittest.TestCase):
         self.assertEqual(changed["StatefulSet"]["spec"]["template"],
                          self.render()["StatefulSet"]["spec"]["template"])
 
+    def start_of(self, pod, **values):
+        """The variables and arguments that the start script gives to the server."""
+        folder = self.folder()
+        (folder / "quoris").write_text('#!/bin/sh\nenv\necho "ARGUMENTS=$*"\n')
+        (folder / "quoris").chmod(0o755)
+        variables = variables_of(container_of(self.render(**values)["StatefulSet"]),
+                                 fields_of(pod, "uid"))
+        said = subprocess.check_output(["bash", f"{CHART}/files/start"], text=True, env={
+            **variables, "PATH": f"{folder}:{os.environ['PATH']}", "QUORIS_DATA_DIR": folder})
+        return dict(line.split("=", 1) for line in said.splitlines())
+
+    def test_further_pods_join_a_single_node(self):
+        for pod, wanted in (("db-0", ("1", None)), ("db-1", (None, "db-0.db-nodes:16379"))):
+            given = self.start_of(pod, nodes=1)
+            self.assertEqual((given.get("QUORIS_BOOTSTRAP_EXPECT"), given.get("QUORIS_SEED")),
+                             wanted)
+
     def test_consent_reaches_the_recovery_and_the_backup(self):
         parts = self.render(
             recovery={"pod": "db-1", "clusterId": "a" * 40, "allowMissingPartitions": True},

@@ -72,7 +72,7 @@ class Founder(unittest.TestCase):
         with server.client() as client:
             client.ask("FUNCTION", "LOAD", library("a", 1, 30_000))
         server.arguments = [*server.arguments, "--node-id", "n1", "--cluster-port",
-                            str(free_port())]
+                            str(free_port()), "--bootstrap-expect", "1"]
         for _ in range(2):
             server.kill()
             self.assertTrue(server._start_on_port(), server.output())

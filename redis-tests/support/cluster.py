@@ -77,6 +77,7 @@ class Node(Server):
         self.host = place.address if place else "127.0.0.1"
         self.port, self.cluster_port = (7000, 8000) if place else (steady_port(), steady_port())
         self.more, self.bare = [], False
+        self.may_serve_alone = True  # as a founder; otherwise it waits for a second node
         self.is_held, self.is_wanted = False, False
         self.login = None  # name and password of its clients; None: they need none
         self._kept = None
@@ -96,6 +97,9 @@ class Node(Server):
             if self.place:
                 words += ["--cluster-secret", "between the namespaces"]
             words += self.arguments
+            is_said = {"--seed", "--bootstrap-expect"} & {*words, *self.more}
+            if self.may_serve_alone and self.binary == QUORIS and not is_said:
+                words += ["--bootstrap-expect", "1"]
         return [*words, *self.more]
 
     def begin(self, *more, bare=False):
@@ -264,6 +268,7 @@ class Cluster:
         """So many at once."""
         new = [self.add() for _ in range(count)]
         for node in new:
+            node.may_serve_alone = count == 1
             node.begin()
         return new
 

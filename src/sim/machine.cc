@@ -247,6 +247,9 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
+      if (world_.options().nodes == 1 && settings.values().bootstrap_expect == 0) {
+        config.settings.push_back({std::string(topology::kBootstrapExpectSetting), "1"});
+      }
       // The operator who wipes a disk here never follows up with REMOVE FORCE.
       std::erase_if(config.settings, [&settings](const topology::Setting& setting) {
         return setting.name == topology::kOnDataLossSetting && !settings.is_given(setting.name);

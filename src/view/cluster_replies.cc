@@ -304,7 +304,8 @@ ClusterStats cluster_stats(const ClusterView& view) {
     }
   }
   const bool awaits_members =
-      topology::is_forming(view.map()) && topology::expected_members(view.map()) > 1;
+      topology::is_lone_founding(view.map()) ||
+      (topology::is_forming(view.map()) && topology::expected_members(view.map()) > 1);
   stats.is_ok = !awaits_members && view.leader != topology::kNoNode && stats.slots_down == 0 &&
                 stats.slots_assigned == topology::kSlots;
   return stats;

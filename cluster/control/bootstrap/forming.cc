@@ -65,6 +65,18 @@ void Forming::add_end_of_forming(std::vector<topology::MapChange>& changes, size
   const size_t expected = topology::expected_members(context_.map);
   const bool has_waited = has_listened() || !may_be_second_cluster() ||
                           QUORIS_PLANTED("control: a founder on an empty disk serves at once");
+  if (topology::is_lone_founding(context_.map) && may_be_second_cluster() &&
+      !QUORIS_PLANTED("control: a lone founder serves after its wait") &&
+      !QUORIS_PLANTED("control: a founder on an empty disk serves at once")) {
+    if (has_waited && awaited_.may_log("alone", context_.env.clock.monotonic_ns())) {
+      context_.log.write(
+          LogLevel::notice,
+          "cluster: this node is empty and has no seeds, so it serves no data until another node "
+          "joins it. For a cluster of one, set bootstrap-expect 1. If it has lost its data "
+          "directory, start it with --seed and an empty one");
+    }
+    return;
+  }
   const size_t needed = has_waited ? expected : std::max(expected, kMembersWithoutWait);
   if (needed == 1 || (voters >= std::min(voters_wanted(needed), voters_wanted(context_.map)) &&
                       topology::do_members_hold_replicas(context_.map, needed))) {
@@ -93,6 +105,17 @@ Status Forming::on_called_by_other_cluster(const bus::RefusalReport& report) con
                   "no data. To join the existing cluster, start it with --seed and an empty data "
                   "directory. To create a new one, use another address or cluster-name",
                   report.node.name, report.address)};
+}
+
+// A call that expects nobody is no claim: a recovered copy of this cluster makes such calls to its
+// seeds. Nor is a call from this cluster, whose members may exchange their addresses.
+bool Forming::is_claim(const bus::RefusalReport& report) const {
+  const NodeFile& file = context_.self.file;
+  if (!file.is_lone_founder || report.began_here || !report.by_peer) return false;
+  const std::string_view expected = bus::expected_identity(report.notice);
+  return !expected.empty() && expected != bus::kNobodysIdentity && !report.cluster_id.empty() &&
+         report.cluster_id != file.cluster_id &&
+         !QUORIS_PLANTED("control: a claimed founder goes on serving");
 }
 
 }  // namespace quoris::control

@@ -4,7 +4,8 @@
 //
 // A node with an empty directory and no seed cannot tell a first start from a lost disk. If its
 // cluster exists, the members keep calling its address. So the node first listens for such a call,
-// and exits if one comes. bootstrap-expect covers the case that no member can reach it.
+// and exits if one comes. No member may be able to reach it, so it also waits until another node
+// joins it, unless it has bootstrap-expect 1. A call that comes later puts it in quarantine.
 #pragma once
 
 #include "base/log_limiter.h"
@@ -32,6 +33,10 @@ class Forming {
   // A member of another cluster has called this address and expected another node. An error means
   // that this node has to exit.
   [[nodiscard]] Status on_called_by_other_cluster(const bus::RefusalReport& report) const;
+
+  // Returns true if this node has created its cluster alone from an empty directory, and another
+  // cluster has a member at its address.
+  [[nodiscard]] bool is_claim(const bus::RefusalReport& report) const;
 
   // The leader calls these to append the next step, if there is one, to its proposals.
   void add_merge(std::vector<topology::MapChange>& changes);

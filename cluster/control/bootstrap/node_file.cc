@@ -81,6 +81,7 @@ Result<std::optional<NodeFile>> read_node_file(Disk& disk, const std::string& di
   if (take(*record, "doubtful-boot", boot)) file.doubtful_boot = BootNumber{boot};
   if (!take(*record, "rejoined-at", file.rejoined_at_s)) file.rejoined_at_s = 0;
   file.has_old_files = record->find("old-files") != nullptr;
+  file.is_lone_founder = record->find("lone-founder") != nullptr;
   for (const auto& [name, value] : record->fields) {
     if (name == "token") file.tokens.push_back(parse_uint64(value).value_or(0));
     if (name != "contact") continue;
@@ -115,6 +116,7 @@ Status write_node_file(Disk& disk, const std::string& directory, const NodeFile&
   if (raw(file.doubtful_boot) != 0) record.add("doubtful-boot", raw(file.doubtful_boot));
   if (file.rejoined_at_s != 0) record.add("rejoined-at", file.rejoined_at_s);
   if (file.has_old_files) add("old-files", "yes");
+  if (file.is_lone_founder) add("lone-founder", "yes");
   return persistence::replace_record(disk, directory, kNodeFileName, kKind, record);
 }
 

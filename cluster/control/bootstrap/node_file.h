@@ -48,6 +48,7 @@ struct NodeFile {
   BootNumber doubtful_boot{0};     // the last doubtful start that the map doesn't have yet, or 0
   uint64_t rejoined_at_s = 0;      // wall time of the last rejoin
   bool has_old_files = false;      // a rejoin has yet to move them (identity/set_aside.h)
+  bool is_lone_founder = false;    // it created the cluster without seeds or data; see forming.h
 
   [[nodiscard]] bool is_member() const { return number != NodeNumber{0}; }
 

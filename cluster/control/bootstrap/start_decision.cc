@@ -158,6 +158,7 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   auto kind = stored.is_member() ? StartDecision::Kind::resume : StartDecision::Kind::join;
   if (!stored.has_raft_state() && !self.file.is_member() && self.file.contacts.empty()) {
     kind = StartDecision::Kind::bootstrap;
+    self.file.is_lone_founder = !config.has_own_data;
     if (self.host.empty()) self.host = config.local_host;
   }
   return StartDecision{.kind = kind, .self = std::move(self)};

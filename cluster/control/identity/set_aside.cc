@@ -169,6 +169,7 @@ Status begin_set_aside(Disk& disk, const std::string& directory, NodeFile file, 
   file.tokens.clear();
   file.rejoined_at_s = wall_s;
   file.has_old_files = true;
+  file.is_lone_founder = false;
   return write_node_file(disk, directory, file);
 }
 

@@ -310,6 +310,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   NodeFile file = kept->file;
   file.cluster_id = map->id;
   file.contacts.clear();
+  file.is_lone_founder = false;
   // The map may have a start of another copy, which would put the only member in quarantine.
   file.boot = std::max(file.boot, map->find(self)->boot);
   file.tokens.clear();

@@ -19,6 +19,9 @@
 - {name: QUORIS_SEED, value: "{{ range until 3 }}{{ if . }} {{ end }}{{ $name }}-{{ . }}.{{ $name }}-nodes:16379{{ end }}"}
 # The seeds create a cluster if none of them has one.
 - {name: QUORIS_BOOTSTRAP_EXPECT, value: "3"}
+{{- else }}
+# The first pod creates the cluster. Pods that `kubectl scale` adds join it.
+- {name: ONLY_SEED, value: "{{ $name }}-0.{{ $name }}-nodes:16379"}
 {{- end }}
 # With "yes", a fourth node or a slots port shards the cluster for good: see sharding.md.
 - {name: QUORIS_AUTO_SPLIT, value: "{{ ternary "yes" "no" .Values.sharding.enabled }}"}

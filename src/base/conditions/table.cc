@@ -49,7 +49,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .is_unready = true,
      .is_unavailable = true,
      .cause = "the cluster is forming",
-     .remedy = "Start the nodes missing from `NODES`, or lower `bootstrap-expect`."},
+     .remedy =
+         "Start the nodes missing from `NODES`, or set `bootstrap-expect` to the number of nodes."},
     {.id = Condition::loading,
      .name = "loading",
      .severity = Severity::warning,

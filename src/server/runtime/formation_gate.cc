@@ -13,7 +13,7 @@ namespace quoris::server {
 namespace {
 
 // The longest time that commands wait. It is several times the founder's wait, and is reached only
-// if the new cluster has lost its leader.
+// if no node joins a lone founder, or if the new cluster has lost its leader.
 constexpr uint64_t kFormationHoldNs = 10 * kNsPerSecond;
 
 }  // namespace

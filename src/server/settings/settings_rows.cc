@@ -597,7 +597,7 @@ constexpr SettingRow kRows[] = {
      .help = "Number of members that must hold their replicas before a new cluster serves data. "
              "Until then data commands get `-LOADING`; afterwards the setting has no effect. It "
              "also lets the nodes in `seed` create a cluster if none of them has one. CONFIG SET "
-             "changes it. 0 or 1: the first node is enough."},
+             "changes it. 0: an empty first node waits for a second one."},
     {.name = "min-replicas-to-write",
      .alias = "min-slaves-to-write",
      .group = SettingGroup::cluster,

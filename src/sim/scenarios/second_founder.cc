@@ -1,7 +1,7 @@
 // Scenario: a node that loses its disk restarts without seeds, as the founder first started.
 //
 // It answers no command on data. When it has exited, the operator gives it an empty disk and seeds.
-// The docs allow it to serve if no member can reach it and bootstrap-expect is not set; in that
+// The docs allow it to serve if no member can reach it and bootstrap-expect is 1; in that
 // case the operator steps in just before its wait ends.
 #include <fmt/format.h>
 
@@ -32,6 +32,7 @@ class SecondFounder final : public Scenario {
  private:
   static constexpr uint64_t kAskPauseUs = 30'000;
   static constexpr uint64_t kStepInBeforeUs = 100'000;
+  static constexpr uint64_t kStepInAfterUs = 1'000'000;
   // It takes this long at most until the node has seeds again.
   static constexpr uint64_t kEpisodeUs = 4'000'000;
 
@@ -53,7 +54,7 @@ class SecondFounder final : public Scenario {
     if (fault.kind != FaultKind::wipe || !fault.begins || !world().shares_data()) return;
     if (!has_time() || !are_all_members() || !client_.rng().chance(700)) return;
     Machine& machine = world().machine(fault.node);
-    is_protected_ = topology::expected_members(machine.member()->map()) > 1;
+    expected_ = machine.member()->map().get(topology::kBootstrapExpectSetting).value_or(0);
     // The fault ends the process and empties the disk first.
     world().queue().schedule(0, [this, &machine] {
       machine.start_without_seeds();
@@ -85,7 +86,10 @@ class SecondFounder final : public Scenario {
             if (machine.lives() == life && is_wanted()) replace(machine);
           });
     };
-    if (event == ProcessEvent::started && !is_protected_) {
+    if (event == ProcessEvent::started && expected_ == 0) {
+      later(control::Options().bootstrap_wait_us + kStepInAfterUs, [] { return true; });
+    }
+    if (event == ProcessEvent::started && expected_ == 1) {
       later(control::Options().bootstrap_wait_us - kStepInBeforeUs, [this, &machine,
                                                                      from_us = world().now_us()] {
         return excuse_if(!was_reachable(machine, from_us), Excuse::second_founder_unreachable);
@@ -117,7 +121,7 @@ class SecondFounder final : public Scenario {
   }
 
   ScriptedClient client_;
-  bool is_protected_ = false;  // by bootstrap-expect
+  uint64_t expected_ = 0;  // bootstrap-expect
 };
 
 void configure_second_founder(SimRng& /*rng*/, SimOptions& options) {

@@ -1,5 +1,6 @@
 // Scenario: a node of another cluster keeps calling the founder, whose address it knows from the
-// past. A founder whose cluster has formed goes on.
+// past. A founder whose cluster has formed goes on. One without seeds would yield to a claim
+// (control/bootstrap/forming.h), so it is called as a vacant seed is.
 #include <fmt/format.h>
 
 #include <optional>
@@ -59,7 +60,9 @@ class Stranger final : public Scenario,
                  bus::BusOptions(), std::move(local), static_cast<bus::BusOwner&>(*this));
     loop_.set_turn_handler(this);
     bus_->set_members({{.number = NodeNumber{1},
-                        .identity = std::string(topology::kIdSize, 'b'),
+                        .identity = machine.control()->self().file.is_lone_founder
+                                        ? std::string(bus::kNobodysIdentity)
+                                        : std::string(topology::kIdSize, 'b'),
                         .address = {.host = world().network().address(machine.host()),
                                     .port = Machine::kClusterPort}}});
     bus_->start();

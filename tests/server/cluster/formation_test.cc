@@ -36,12 +36,27 @@ class NewCluster : public Members {
     world.node(index).wipe();
     machine(index).disk().wipe();
   }
+
+  // The founder loses its disk, and creates a second cluster while it is cut off from the first.
+  void serve_beside_own_cluster() {
+    REQUIRE(form_of_three());
+    lose_disk(0);
+    world.isolate(0);
+    REQUIRE(begin_life(0));
+    REQUIRE(run_until([this] { return ask(0, {"SET", "k", "1"}) == "+OK\r\n"; }));
+  }
+
+  void meet_own_cluster() {
+    world.mend();
+    REQUIRE(run_until([this] { return world.node(0).has_logged("Refused by"); }));
+    run(100);
+  }
 };
 
 }  // namespace
 
 TEST_CASE("formation: commands wait through the founder's wait, in their order", "[server]") {
-  NewCluster cluster(1, "0");
+  NewCluster cluster(1, "1");
   DurableMachine& founder = cluster.machine(0);
   DurableMachine::Client client = founder.connect();
   DurableMachine::Client wrapping = founder.connect();
@@ -78,7 +93,7 @@ TEST_CASE("formation: a founder that lost its disk answers nothing, and exits", 
 }
 
 TEST_CASE("formation: the time that a founder is frozen is no part of its wait", "[server]") {
-  NewCluster cluster(1, "0");
+  NewCluster cluster(1, "1");
   cluster.world.node(0).pause();
   cluster.world.advance_ms(5'000);
   cluster.world.node(0).resume();
@@ -86,17 +101,32 @@ TEST_CASE("formation: the time that a founder is frozen is no part of its wait",
   CHECK(topology::is_forming(cluster.world.control(0).map()));
 }
 
-TEST_CASE("formation: a stranger does not stop a cluster of one that has served", "[server]") {
+TEST_CASE("formation: a lone founder serves nothing until another node joins it", "[server]") {
+  fails_with("control: a lone founder serves after its wait");
+  NewCluster cluster(2, "0");
+  cluster.run(11'000);
+  REQUIRE(cluster.ask(0, {"GET", "k"}).starts_with(kIsForming));
+  CHECK_FALSE(cluster.is_ready(0));
+  CHECK_THAT(cluster.ask(0, {"CLUSTER", "INFO"}), Catch::Contains("cluster_state:fail"));
+  cluster.join(1);
+  CHECK(cluster.run_until([&] { return cluster.ask(0, {"SET", "k", "1"}) == "+OK\r\n"; }));
+}
+
+TEST_CASE("formation: a lone founder that has served yields to its cluster", "[server]") {
+  fails_with("control: a claimed founder goes on serving");
+  NewCluster cluster(3, "1");
+  cluster.serve_beside_own_cluster();
+  cluster.meet_own_cluster();
+  REQUIRE_FALSE(cluster.world.node(0).fatal.empty());
+  CHECK_THAT(cluster.world.node(0).fatal, Catch::Contains("has a member at this address"));
+}
+
+TEST_CASE("formation: a stranger does not stop a founder that has brought its data", "[server]") {
   fails_with("control: a stranger stops a founder that has served");
-  NewCluster cluster(3, "0");
-  REQUIRE(cluster.form_of_three());
-  cluster.lose_disk(0);
-  cluster.world.isolate(0);
-  REQUIRE(cluster.begin_life(0));
-  REQUIRE(cluster.ask(0, {"SET", "k", "1"}) == "+OK\r\n");
-  cluster.world.mend();
-  REQUIRE(cluster.run_until([&] { return cluster.world.node(0).has_logged("Refused by"); }));
-  cluster.run(100);
+  NewCluster cluster(3, "1");
+  cluster.world.node(0).config.has_own_data = true;
+  cluster.serve_beside_own_cluster();
+  cluster.meet_own_cluster();
   REQUIRE(cluster.world.node(0).fatal.empty());
   CHECK(cluster.ask(0, {"GET", "k"}) == "$1\r\n1\r\n");
 }
