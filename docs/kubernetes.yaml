@@ -22,13 +22,6 @@ data:
     set -e
     cd "$QUORIS_DATA_DIR"
 
-    # The server only warns of a misspelt variable, but refuses such a flag.
-    # A secret's file has no flag.
-    for name in $CHECKED_SETTINGS; do
-      variable=QUORIS_$(tr a-z- A-Z_ <<<"$name")
-      if [[ $name != *-file ]]; then quoris check-config "--$name=${!variable}" >/dev/null; fi
-    done
-
     # Moves the files of a former member below former/, so that the pod joins as a new node.
     # The marker goes last: an interrupted move continues at the next start.
     set_aside() {

@@ -36,6 +36,7 @@
 #include "program/client_edge.h"
 #include "program/entry.h"
 #include "program/server.h"
+#include "program/standalone_files.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"
@@ -184,21 +185,33 @@ Status check_encryption(const server::Settings& settings) {
   return loaded ? encryption.check_cluster_trust() : loaded;
 }
 
+// Compares the settings with the data directory, in which a node may be running.
+Status check_directory(const server::Settings& settings) {
+  const auto loop = net::EventLoop::open();
+  if (!loop) return loop.error();
+  net::UvDisk disk(**loop);
+  const server::SettingValues& values = settings.values();
+  const bool has_directory =
+      net::exists(values.data_dir) && !program::sets_standalone_aside(disk, values);
+  return program::ClusterEdge::check(disk, settings, has_directory);
+}
+
+Status check_config(const CommandLine& line, server::Settings& settings) {
+  if (Status loaded = load_settings(line, settings); !loaded) return loaded;
+  if (Status places = check_places(settings.values()); !places) return places;
+  if (Status host = server::check_announce_host(settings.values()); !host) return host;
+  if (Status keys = check_encryption(settings); !keys) return keys;
+  if (Status users = server::load_users(settings, &net::read_file); !users) return users;
+  return check_directory(settings);
+}
+
 int run_check_config(const CommandLine& line) {
   server::Settings settings{server::command_table()};
-  const Status status = load_settings(line, settings);
+  const Status status = check_config(line, settings);
   for (const std::string& warning : settings.warnings()) {
     complain("warning: " + warning);
   }
   if (!status) return fail(status.error());
-  if (const Status places = check_places(settings.values()); !places) return fail(places.error());
-  if (const Status host = server::check_announce_host(settings.values()); !host) {
-    return fail(host.error());
-  }
-  if (const Status keys = check_encryption(settings); !keys) return fail(keys.error());
-  if (const Status users = server::load_users(settings, &net::read_file); !users) {
-    return fail(users.error());
-  }
   return print("# The settings are fine. Those that differ from the defaults:\n" +
                server::describe_config(settings.values()));
 }

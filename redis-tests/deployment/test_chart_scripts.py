@@ -83,7 +83,7 @@ class Start(unittest.TestCase):
         done = subprocess.run(
             ["bash", f"{CHART}/files/start"], capture_output=True, text=True, timeout=60,
             env={"PATH": f"{folder}:{os.environ['PATH']}", "QUORIS_DATA_DIR": folder,
-                 "QUORIS_PORT": str(steady_port()), "CHECKED_SETTINGS": "save append-fsync",
+                 "QUORIS_PORT": str(steady_port()),
                  "QUORIS_SAVE": "60 1 300 2", "QUORIS_APPEND_FSYNC": "always"})
         self.assertEqual(done.returncode, 1)
-        self.assertIn("--append-fsync", done.stderr)
+        self.assertIn("QUORIS_APPEND_FSYNC", done.stderr)

@@ -23,6 +23,9 @@ deb-systemd-invoke() {
   starting=$2
   [ "$2" != quoris@fails.service ]
 }
+runuser() {
+  [[ $* == "-u quoris -- /usr/bin/quoris check-config "*".conf --supervised no" && $* != *@bad* ]]
+}
 sleep() {
   case $starting in
     '' | *@lags*) ;;
@@ -35,6 +38,10 @@ systemctl() {
   case $* in
     list-units*) for unit in $*; do [ ! -f "$unit" ] || echo "$unit loaded active"; done ;;
     *is-active*) read -r text <"${!#}"; [ "$text" != dead ] ;;
+    *=MainPID*) echo $$ ;;
+    *=WorkingDirectory*) echo . ;;
+    *=User*) echo quoris ;;
+    *=ExecStart*) echo "{ path=/q ; argv[]=/q ${!#}.conf --supervised no ; ignore_errors=no }" ;;
     show*) read -r text <"${!#}"; echo "$text" ;;
   esac
 }
@@ -68,6 +75,11 @@ class PackageUpgrade(unittest.TestCase):
             events, warnings = self.upgrade({"quoris@a": "ready", "quoris@b": status})
             self.assertEqual(events, [])
             self.assertIn("quoris@b.service is not ready", warnings)
+
+    def test_no_node_stops_if_one_would_not_start(self):
+        events, warnings = self.upgrade({"quoris@a": "ready", "quoris@bad": "ready"})
+        self.assertEqual(events, [])
+        self.assertIn("quoris@bad.service would not start", warnings)
 
     def test_a_node_that_does_not_return_ends_the_restarts(self):
         for unit in ("quoris@fails", "quoris@lags", "quoris@dies"):

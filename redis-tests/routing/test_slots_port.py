@@ -443,12 +443,9 @@ class Changes(ClusterTest):
             self.assertEqual(status, 1, output)
             self.assertIn(error, output)
 
-    def test_a_standalone_node_ignores_the_setting(self):
-        port = free_port()
-        server = start_quoris("--slots-port", str(port))
-        self.addCleanup(server.stop)
-        self.assertRegex(server.output(), "is standalone: slots-port")
-        self.assertRaises(ConnectionRefusedError, connect, port)
+    def test_a_standalone_node_refuses_the_setting(self):
+        with self.assertRaisesRegex(AssertionError, "has settings of a cluster: slots-port"):
+            start_quoris("--slots-port", str(free_port())).stop()
 
 
 del ClusterTest, SharedCluster

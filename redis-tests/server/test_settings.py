@@ -167,9 +167,7 @@ class Settings(unittest.TestCase):
 
     def test_a_bad_environment(self):
         self.assert_start_fails("QUORIS_PORT", QUORIS_PORT="abc")
-        server = self.start(QUORIS_NOSUCH="1")
-        self.assertIn("QUORIS_NOSUCH in the environment: there is no such setting",
-                      server.output())
+        self.assert_start_fails("did you mean QUORIS_REQUIREPASS?", QUORIS_REQUIRE_PASS="1")
 
     def test_a_kubernetes_service_called_quoris(self):
         server = self.start(QUORIS_SERVICE_HOST="10.0.0.11", QUORIS_PORT="tcp://10.0.0.11:6379",
@@ -267,7 +265,9 @@ class Settings(unittest.TestCase):
                 ("--announce-host 0.0.0.0", 1, "is a wildcard"),
                 ("--announce-host ::", 1, "is a wildcard"),
                 ("--announce-host 127.0.0.1:6379", 1, "includes a port"),
-                ("--announce-host ::1 --memory-limit 1gb --maxmemory 90%", 0, "^# The settings"),
+                ("--announce-host ::1 --cluster-port 1 --memory-limit 1gb --maxmemory 90%", 0,
+                 "^# The settings"),
+                ("--announce-host ::1", 1, "would be standalone"),
                 ("--memory-limit 1gb --maxmemory 100%", 0, "warning: maxmemory .* is above"),
                 ("--memory-limit 512", 0, "warning: memory-limit is only 512 bytes"),
                 ("--memory-limit 1gb --maxmemory 2gb", 0, "warning: maxmemory .* is above")):
@@ -479,11 +479,11 @@ class Settings(unittest.TestCase):
             self.assertIn(text, output)
         self.assertLess(len(output.splitlines()), 12)
 
-    def test_settings_of_a_cluster_are_of_no_use_to_a_node_alone(self):
-        server = self.start("--cluster-name", "c", "--weight", "2")
-        self.assertIn("because this node is standalone: cluster-name, weight. Set cluster-port "
-                      "to create a cluster", server.output())
-        self.assertNotIn("is standalone", self.start("--node-id", "n").output())
+    def test_settings_of_a_cluster_are_refused_by_a_standalone_node(self):
+        self.assert_start_fails("would be standalone, but has settings of a cluster: "
+                                "cluster-secret, replication-factor. Set cluster-port",
+                                "--cluster-secret", "c", "--replication-factor", "3")
+        self.start("--node-id", "n", "--sentinel-port", "0")
 
     def test_sigterm_sigint_and_shutdown_stop_cleanly(self):
         for end in (lambda server: server.process.send_signal(signal.SIGTERM),

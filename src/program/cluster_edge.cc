@@ -9,6 +9,7 @@
 
 #include "base/conditions/table.h"
 #include "base/units.h"
+#include "cluster/control/bootstrap/bootstrap.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
 #include "cluster/control/control.h"
@@ -74,22 +75,22 @@ Status check_functions(const std::string& directory) {
                            path, functions.error().message)};
 }
 
-// What is said of a cluster where there is none would pass in silence.
-void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
+// An operator who gives these settings expects a cluster.
+Status check_standalone(const SettingValues& values) {
   std::string said;
   for (const char* name :
        {"cluster-name", "cluster-secret", "cluster-secret-alternate", "announce-host", "weight",
         "replication-factor", "partitions", "slots-port", "slots-replica-port", "tls-slots-port",
         "tls-slots-replica-port", "sentinel-port"}) {
-    if (settings.is_given(name)) said += (said.empty() ? "" : ", ") + std::string(name);
+    const server::SettingRow& row = *server::find_setting(name);
+    if (format_setting(row, values) == server::default_value(row)) continue;
+    said += (said.empty() ? "" : ", ") + std::string(name);
   }
-  if (said.empty()) return;
-  Log log(sink);
-  log.set_level(settings.values().loglevel);
-  log.write(LogLevel::warning,
-            "Ignoring these cluster settings, because this node is standalone: {}. Set "
-            "cluster-port to create a cluster, or seed to join one",
-            said);
+  if (said.empty()) return ok();
+  return Error{Errc::invalid_argument,
+               fmt::format("this node would be standalone, but has settings of a cluster: {}. Set "
+                           "cluster-port to create a cluster or seed to join one, or remove them",
+                           said)};
 }
 
 struct NodePorts {
@@ -152,32 +153,26 @@ std::string local_address(const std::vector<std::string>& bind) {
   return is_ipv6 ? "::1" : "127.0.0.1";
 }
 
-}  // namespace
+struct MemberPlan {
+  NodePorts ports;
+  bool has_own_data = false;
+};
 
-ClusterEdge::ClusterEdge(const Context& context, OnFatal on_fatal)
-    : context_(context), on_fatal_(std::move(on_fatal)), log_(context.sink) {
-  settings_changed();
-}
-
-ClusterEdge::~ClusterEdge() {
-  listeners_.clear();
-  acceptor_.reset();
-  if (loop_) loop_->clear_turn_handler();
-}
-
-Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, OnFatal on_fatal) {
-  const std::string& directory = context.directory.path();
-  const Result<std::optional<NodeFile>> kept = control::read_node_file(context.disk, directory);
+// Returns nothing for a standalone node. Only reads the directory, which need not exist.
+Result<std::optional<MemberPlan>> plan_start(Disk& disk, const server::Settings& settings,
+                                             bool has_directory) {
+  const SettingValues& values = settings.values();
+  const std::string& directory = values.data_dir;
+  Result<std::optional<NodeFile>> kept = std::optional<NodeFile>();
+  if (has_directory) kept = control::read_node_file(disk, directory);
   if (!kept) return kept.error();
-  const SettingValues& values = context.settings.values();
-  const bool is_wanted = values.cluster_port != 0 || !values.seeds.empty();
-  if (!*kept && !is_wanted) {
-    warn_of_no_cluster(context.settings, context.sink);
-    return std::unique_ptr<ClusterEdge>();
+  if (!*kept && values.cluster_port == 0 && values.seeds.empty()) {
+    if (const Status fit = check_standalone(values); !fit) return fit.error();
+    return std::optional<MemberPlan>();
   }
   bool has_own_data = false;
-  if (!*kept || !(*kept)->is_member()) {
-    const Result<bool> found = has_log_or_snapshot(context.disk, directory);
+  if (has_directory && (!*kept || !(*kept)->is_member())) {
+    const Result<bool> found = has_log_or_snapshot(disk, directory);
     if (!found) return found.error();
     has_own_data = *found;
     const bool bootstraps = values.seeds.empty() && (!*kept || (*kept)->contacts.empty());
@@ -193,15 +188,73 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
                     directory)};
   }
   if (has_own_data) {
-    if (Status fit = server::check_not_standby(context.disk, directory); !fit) return fit.error();
-    if (const Status fit = check_databases(context); !fit) return fit.error();
+    if (Status fit = server::check_not_standby(disk, directory); !fit) return fit.error();
   }
   if (const Status fit = check_slots_ports(values); !fit) return fit.error();
-  const Result<NodePorts> ports = find_ports(context.settings, *kept);
+  const Result<NodePorts> ports = find_ports(settings, *kept);
   if (!ports) return ports.error();
-  context.settings.enter_cluster(ports->client, ports->cluster);
+  return std::optional(MemberPlan{.ports = *ports, .has_own_data = has_own_data});
+}
+
+// The part that the settings alone decide.
+member::StartConfig config_of(const server::Settings& settings) {
+  const SettingValues& values = settings.values();
+  const bool is_secret_said = settings.is_given("cluster-secret");
+  return {.cluster_name = values.cluster_name,
+          .secret = is_secret_said ? std::optional(values.cluster_secret) : std::nullopt,
+          .name = values.node_id,
+          .announce_host = values.announce_host,
+          .bind_host = only_address(values.bind),
+          .local_host = local_address(values.bind),
+          .client_port = static_cast<uint16_t>(server::client_port(values)),
+          .cluster_port = static_cast<uint16_t>(values.cluster_port),
+          .announce_port = values.port == 0 ? announced_tls_port(values)
+                                            : static_cast<uint16_t>(values.cluster_announce_port),
+          .rack = values.rack,
+          .weight = static_cast<uint8_t>(values.weight),
+          .replication_factor = static_cast<uint8_t>(values.replication_factor),
+          .partitions = static_cast<uint16_t>(values.partitions),
+          .settings = server::settings_to_found_with(settings),
+          .shares_data = true,
+          .seeds = values.seeds,
+          .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
+          .alternate_secret = alternate_secret(values),
+          .declaration = server::declaration_to_announce(settings),
+          .capacity = topology::kPartitionsDefault,
+          .serves_slots = server::serves_slots(values)};
+}
+
+}  // namespace
+
+ClusterEdge::ClusterEdge(const Context& context, OnFatal on_fatal)
+    : context_(context), on_fatal_(std::move(on_fatal)), log_(context.sink) {
+  settings_changed();
+}
+
+ClusterEdge::~ClusterEdge() {
+  listeners_.clear();
+  acceptor_.reset();
+  if (loop_) loop_->clear_turn_handler();
+}
+
+Status ClusterEdge::check(Disk& disk, const server::Settings& settings, bool has_directory) {
+  const auto plan = plan_start(disk, settings, has_directory);
+  if (!plan) return plan.error();
+  if (!*plan || !has_directory) return ok();
+  return control::check_start(disk, settings.values().data_dir, config_of(settings));
+}
+
+Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, OnFatal on_fatal) {
+  const auto planned = plan_start(context.disk, context.settings, true);
+  if (!planned) return planned.error();
+  if (!*planned) return std::unique_ptr<ClusterEdge>();
+  const MemberPlan& plan = **planned;
+  if (plan.has_own_data) {
+    if (const Status fit = check_databases(context); !fit) return fit.error();
+  }
+  context.settings.enter_cluster(plan.ports.client, plan.ports.cluster);
   std::unique_ptr<ClusterEdge> self(new ClusterEdge(context, std::move(on_fatal)));
-  self->has_own_data_ = has_own_data;
+  self->has_own_data_ = plan.has_own_data;
   if (const Status made = self->make_parts(); !made) return made.error();
   if (const Status opened = self->open_member(); !opened) return opened.error();
   self->leave_functions();
@@ -247,38 +300,16 @@ void ClusterEdge::leave_functions() {
 }
 
 member::StartConfig ClusterEdge::start_config() const {
-  const SettingValues& values = context_.settings.values();
-  const bool is_secret_said = context_.settings.is_given("cluster-secret");
-  std::vector<topology::Setting> settings = server::settings_to_found_with(context_.settings);
+  member::StartConfig config = config_of(context_.settings);
   std::vector<topology::Setting> functions = own_functions();
   std::ranges::move(
       server::adoption_at_bootstrap(context_.settings, has_own_data_ || !functions.empty()),
-      std::back_inserter(settings));
-  std::ranges::move(functions, std::back_inserter(settings));
-  return {.cluster_name = values.cluster_name,
-          .secret = is_secret_said ? std::optional(values.cluster_secret) : std::nullopt,
-          .name = values.node_id,
-          .announce_host = values.announce_host,
-          .bind_host = only_address(values.bind),
-          .local_host = local_address(values.bind),
-          .client_port = static_cast<uint16_t>(server::client_port(values)),
-          .cluster_port = static_cast<uint16_t>(values.cluster_port),
-          .announce_port = values.port == 0 ? announced_tls_port(values)
-                                            : static_cast<uint16_t>(values.cluster_announce_port),
-          .rack = values.rack,
-          .weight = static_cast<uint8_t>(values.weight),
-          .replication_factor = static_cast<uint8_t>(values.replication_factor),
-          .partitions = static_cast<uint16_t>(values.partitions),
-          .settings = std::move(settings),
-          .shares_data = true,
-          .has_own_data = has_own_data_,
-          .seeds = values.seeds,
-          .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
-          .alternate_secret = alternate_secret(values),
-          .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()},
-          .declaration = server::declaration_to_announce(context_.settings),
-          .capacity = topology::kPartitionsDefault,
-          .serves_slots = server::serves_slots(values)};
+      std::back_inserter(config.settings));
+  std::ranges::move(functions, std::back_inserter(config.settings));
+  config.has_own_data = has_own_data_;
+  config.host = topology::HostIdentity{.name = context_.settings.values().host_id,
+                                       .kernel = disk_->boot_id()};
+  return config;
 }
 
 void ClusterEdge::mark_departure() {

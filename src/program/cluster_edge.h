@@ -52,6 +52,11 @@ class ClusterEdge final {
   // Why it can't go on; called from its loop.
   using OnFatal = std::function<void(const std::string& why)>;
 
+  // Makes the checks of open() that need no lock, and changes nothing. Without `has_directory` it
+  // reads no file.
+  [[nodiscard]] static Status check(Disk& disk, const server::Settings& settings,
+                                    bool has_directory);
+
   // Null: the node runs alone. Else the ports of the settings are those of the cluster from now on.
   [[nodiscard]] static Result<std::unique_ptr<ClusterEdge>> open(const Context& context,
                                                                  OnFatal on_fatal);

@@ -276,7 +276,7 @@ Status Server::open_directory() {
   // One that holds data of ours is opened, which says why that fails.
   if (keeps_nothing(values()) && !net::is_writable_directory(values().data_dir) &&
       !net::exists(fmt::format("{}/{}", values().data_dir, persistence::kManifestName))) {
-    return ok();
+    return ClusterEdge::check(*disk_, settings_, false);
   }
   auto directory =
       control::open_data_directory(*disk_, rng_, values().data_dir, mode_.is_quarantine());

@@ -59,18 +59,25 @@ Result<bool> has_log_or_snapshot(Disk& disk, const std::string& directory) {
   });
 }
 
+bool sets_standalone_aside(Disk& disk, const server::SettingValues& values) {
+  const std::string& directory = values.data_dir;
+  // An unreadable node file is reported later in the start.
+  if (const auto file = control::read_node_file(disk, directory); !file || *file) return false;
+  return net::exists(persistence::join(directory, kSetAsideMarkerName)) ||
+         (!values.seeds.empty() &&
+          !net::exists(persistence::join(directory, control::kSetAsideName)) &&
+          is_empty_standalone(disk, values));
+}
+
 Status set_aside_empty_standalone(Disk& disk, const server::SettingValues& values, LogSink& sink) {
   const std::string& directory = values.data_dir;
   const std::string marker = persistence::join(directory, kSetAsideMarkerName);
   const std::string aside = persistence::join(directory, control::kSetAsideName);
-  const bool may_begin = !values.seeds.empty() && !net::exists(aside);
-  if (!may_begin && !net::exists(marker)) return ok();
+  if (values.seeds.empty() && !net::exists(marker)) return ok();
   const auto lock = disk.lock(directory);
   if (!lock) return lock.error();
-  // An unreadable node file is reported later in the start.
-  if (const auto file = control::read_node_file(disk, directory); !file || *file) return ok();
+  if (!sets_standalone_aside(disk, values)) return ok();
   if (!net::exists(marker)) {
-    if (!may_begin || !is_empty_standalone(disk, values)) return ok();
     Status marked = persistence::replace_record(disk, directory, kSetAsideMarkerName, "marker", {});
     if (!marked) return marked;
   }

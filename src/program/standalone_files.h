@@ -14,6 +14,9 @@ namespace quoris::program {
 
 [[nodiscard]] Result<bool> has_log_or_snapshot(Disk& disk, const std::string& directory);
 
+// Returns true if set_aside_empty_standalone() would move the files. Only reads.
+[[nodiscard]] bool sets_standalone_aside(Disk& disk, const server::SettingValues& values);
+
 // Moves nothing without seeds, or if the node has keys, functions, search indexes, unreadable files
 // or an earlier `set-aside`, or is a standby. Blocks while it reads the data.
 // REQUIRES: the directory is not open yet.

@@ -13,6 +13,7 @@
 #include "cluster/bus/mac.h"
 #include "cluster/control/bootstrap/backup_marker.h"
 #include "cluster/control/bootstrap/start_decision.h"
+#include "cluster/control/identity/set_aside.h"
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/formation.h"
@@ -21,6 +22,7 @@
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
+#include "persistence/identity.h"
 #include "persistence/reserve.h"
 
 namespace quoris::control {
@@ -103,6 +105,18 @@ Status check_secret(std::string_view secret) {
                "cluster-secret: check the OpenSSL configuration (OPENSSL_CONF)"};
 }
 
+Result<StartDecision> decide_and_check(const Self& self, const StoredNode& stored,
+                                       const topology::ClusterMap& known_map,
+                                       const StartConfig& config) {
+  Result<StartDecision> decision = decide_start(self, stored, known_map, config);
+  if (!decision) return decision;
+  for (const std::string& secret :
+       {link_secret(decision->self.file.secret), config.alternate_secret.value_or("")}) {
+    if (Status usable = check_secret(secret); !usable) return usable.error();
+  }
+  return decision;
+}
+
 // Builds a new cluster's first map in `map`, and returns it as Raft's first snapshot.
 Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig& config, Rng& rng,
                                             topology::ClusterMap& map) {
@@ -157,6 +171,19 @@ Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig&
 
 }  // namespace
 
+Status check_start(Disk& disk, const std::string& directory, const StartConfig& config) {
+  const Result<persistence::Identity> identity = persistence::read_identity(disk, directory);
+  if (!identity) return identity.error().code == Errc::unsupported ? identity.error() : ok();
+  const Self self{.directory = directory, .identity = identity->node_id, .program = {}};
+  const Result<StoredNode> stored = read_stored_node(disk, self);
+  if (!stored) return is_curable_by_rejoin(disk, directory, stored.error()) ? ok() : stored.error();
+  const Result<topology::ClusterMap> map =
+      stored->is_member() ? newest_map(stored->raft) : stored->map;
+  const Result<StartDecision> decision =
+      decide_and_check(self, *stored, map ? *map : stored->map, config);
+  return decision ? ok() : decision.error();
+}
+
 // All checks come before the first write.
 //
 // The order of the writes survives a power cut: first the node file without a number, then Raft's
@@ -170,7 +197,8 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
   if (!stored) return stored.error();
   map_ = stored->map;
   if (stored->is_member()) peers_.look_ahead(stored->raft);
-  const Result<StartDecision> decision = decide_start(self_, *stored, peers_.known_map(), config_);
+  const Result<StartDecision> decision =
+      decide_and_check(self_, *stored, peers_.known_map(), config_);
   if (!decision) return decision.error();
   self_ = decision->self;
   if (self_.old_secret) {
@@ -179,9 +207,6 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
         "cluster: the configured cluster-secret differs from the one in the data directory; using "
         "the configured one, which will be saved once another member accepts it");
   }
-  if (Status usable = check_secret(link_secret(self_.file.secret)); !usable) return usable.error();
-  if (Status usable = check_secret(config_.alternate_secret.value_or("")); !usable)
-    return usable.error();
   const bool has_others = peers_.known_map().members.size() > 1;
   if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
     return status.error();

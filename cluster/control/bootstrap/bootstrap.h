@@ -10,6 +10,11 @@
 
 namespace quoris::control {
 
+// Returns the error with which Bootstrap::load() would refuse `config`. Only reads, so a node may
+// be running in the directory. Damaged files pass, because a member refills from its peers.
+[[nodiscard]] Status check_start(Disk& disk, const std::string& directory,
+                                 const StartConfig& config);
+
 class Bootstrap {
  public:
   // Holds the state to start Raft with, if the call has given this node its number and a map.

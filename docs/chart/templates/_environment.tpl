@@ -95,9 +95,6 @@
 {{- define "quoris.environmentWithSettings" -}}
 {{- $own := include "quoris.environment" . -}}
 {{ $own }}
-{{- with .Values.settings }}
-- {name: CHECKED_SETTINGS, value: {{ keys . | sortAlpha | join " " | quote }}}
-{{- end }}
 {{- range $setting, $value := .Values.settings }}
 {{- $variable := print "QUORIS_" (upper $setting | replace "-" "_") }}
 {{- if or (regexMatch (print "name: " $variable "\\b") $own) (has $setting (list "port" "data-dir" "dir")) }}

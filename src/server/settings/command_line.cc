@@ -247,6 +247,13 @@ bool is_put_by_others(std::string_view name, std::string_view value) {
          name == "HOME" || name == "VERSION" || name.ends_with("_VERSION");
 }
 
+// The variables of this project's scripts and tests, which the servers that they start inherit.
+bool is_for_development(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"BACKLOG_MB", "BINARY", "BROWSER", "CI", "TEST_PLANT", "UPDATE_TRANSCRIPTS"});
+  return std::ranges::find(kNames, name) != kNames.end();
+}
+
 constexpr std::string_view kCheckConfigUsage =
     "usage: quoris check-config [FILE | -] [--name value...]...";
 
@@ -454,8 +461,9 @@ std::vector<Assignment> parse_environment(std::span<const std::string> environme
     const size_t end = std::min(entry.find('='), entry.size());
     const std::string variable = entry.substr(0, end);
     const std::string value = entry.substr(std::min(end + 1, entry.size()));
-    if (is_put_by_others(variable.substr(kEnvironmentPrefix.size()), value)) continue;
-    std::string setting = to_lower(variable.substr(kEnvironmentPrefix.size()));
+    const std::string name = variable.substr(kEnvironmentPrefix.size());
+    if (is_put_by_others(name, value) || is_for_development(name)) continue;
+    std::string setting = to_lower(name);
     std::ranges::replace(setting, '_', '-');
     const bool known = find_setting(setting) != nullptr && to_upper(variable) == variable;
     Assignment assignment = {
@@ -463,7 +471,6 @@ std::vector<Assignment> parse_environment(std::span<const std::string> environme
     if (!known) {
       assignment.where = shown_word(variable) + " in the environment";
       assignment.problem = describe_unknown(setting, "setting", &environment_name);
-      assignment.is_harmless = successor_of_setting(setting).empty();
     }
     found.push_back(std::move(assignment));
   }
@@ -485,9 +492,9 @@ std::string check_help_text() {
 std::string check_config_help_text() {
   return fmt::format(
       "{}\n\n"
-      "Validates the settings from the file, the flags and the environment, without starting a\n"
-      "server. Prints those that differ from the defaults. Exit status: 0 the settings are\n"
-      "valid, 1 startup would fail.\n",
+      "Validates the settings from the file, the flags and the environment, and compares them\n"
+      "with the data directory, without starting a server or changing a file. Prints those that\n"
+      "differ from the defaults. Exit status: 0 the settings are valid, 1 startup would fail.\n",
       kCheckConfigUsage);
 }
 

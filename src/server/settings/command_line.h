@@ -86,8 +86,8 @@ struct CommandLine {
 [[nodiscard]] std::vector<std::string> mask_secrets(std::vector<std::string> arguments);
 
 // Reads the entries "NAME=value" that begin with QUORIS_; sorted by name, so that their order in
-// the environment doesn't matter. An unknown one is harmless, and what Kubernetes, Docker and
-// images put there for a service called `quoris` is passed over.
+// the environment doesn't matter. What Kubernetes, Docker and images put there for a service called
+// `quoris` is passed over, and so are the variables of this project's scripts.
 [[nodiscard]] std::vector<Assignment> parse_environment(std::span<const std::string> environment);
 
 // The words of a start.

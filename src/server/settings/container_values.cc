@@ -21,7 +21,6 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
   const bool is_ambiguous = std::ranges::any_of(all, [row](const Assignment& each) {
     return each.source == SettingSource::environment && find_setting(each.name) == row;
   });
-  assignment.is_harmless = false;
   if (is_ambiguous) {
     assignment.problem = "the variable without _FILE is set too; remove one of them";
     return;

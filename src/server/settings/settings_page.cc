@@ -20,7 +20,8 @@ You can give a setting in four ways:
   value that begins with two dashes needs an equals sign: `--requirepass=--secret`.
 - In the environment: `QUORIS_PORT=7001`, upper case, `_` for `-`. The variables that Kubernetes and
   Docker set for a service named `quoris` (`QUORIS_PORT=tcp://...`) are ignored, and so are
-  `QUORIS_VERSION`, `QUORIS_HOME` and `QUORIS_USER`. To read a secret from a file, append `_FILE`:
+  `QUORIS_VERSION`, `QUORIS_HOME`, `QUORIS_USER` and those of the test scripts. Any other unknown
+  name makes startup fail. To read a secret from a file, append `_FILE`:
   `QUORIS_REQUIREPASS_FILE=/run/secrets/password`. Trailing newlines are removed.
 - In a config file with the syntax of redis.conf: `quoris path/quoris.conf`, or `quoris -` for
   standard input. It has one setting per line, `#` for comments, and quotes as in redis-cli.

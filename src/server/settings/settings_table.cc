@@ -202,12 +202,7 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     if (is_taken_back(assignment, assignments.subspan(i + 1))) continue;
     if (is_said_anew(assignment, assignments)) continue;
     const Status status = apply(assignment);
-    if (status) continue;
-    if (assignment.is_harmless) {
-      if (warnings_.size() < kComplaintsMax) warnings_.push_back(status.error().message);
-    } else if (++refused <= kComplaintsMax) {
-      complaints.push_back(status.error().message);
-    }
+    if (!status && ++refused <= kComplaintsMax) complaints.push_back(status.error().message);
   }
   if (!without_effect.empty()) {
     warnings_.push_back(fmt::format("ignoring Redis settings that have no effect in Quoris: {}",

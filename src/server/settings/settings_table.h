@@ -32,7 +32,6 @@ struct Assignment {
   SettingSource source = SettingSource::flag;
   std::string where;            // "--port", "QUORIS_PORT", "/etc/quoris.conf:12: port"
   std::string problem = {};     // not empty: why nothing can be made of this place
-  bool is_harmless = false;     // the problem is a warning, and no reason not to start
   bool is_included = false;     // it stands in a file that the config file includes
   bool is_secret_file = false;  // the value was read from the file that a _FILE variable names
   std::string notation = {};    // the value as written, if `words` has its translation: "75%"

@@ -232,12 +232,10 @@ TEST_CASE("environment: what others put there for a service of our name is passe
   CHECK(environment({"QUORIS_CLUSTER_PORT=7001", "QUORIS_PORT=7000"}).size() == 2);
 }
 
-TEST_CASE("environment: an unknown name is a warning", "[command_line]") {
+TEST_CASE("environment: an unknown name is refused", "[command_line]") {
   Settings settings{command_table()};
-  REQUIRE(settings.apply_all(parse_environment(Words{"QUORIS_PROT=1", "QUORIS_PORT=7001"})));
-  CHECK(settings.warnings() == Words{"QUORIS_PROT in the environment: there is no such setting; "
-                                     "did you mean QUORIS_PORT?"});
-  CHECK(settings.values().port == 7001);
+  CHECK_FALSE(settings.apply_all(parse_environment(Words{"QUORIS_REQUIRE_PASS=1"})));
+  CHECK(settings.apply_all(parse_environment(Words{"QUORIS_CI=ON", "QUORIS_BINARY=/q"})));
   CHECK_FALSE(Settings(command_table()).apply_all(parse_environment(Words{"QUORIS_PORT=x"})));
 
   CHECK(environment({"QUORIS_PROT=1"}) ==
