@@ -22,7 +22,7 @@ from support.fixtures.tls import setUpModule  # noqa: F401
 from support.harness import ORACLE, QUORIS, need_quoris, wait_until
 from support.metrics import read_metrics
 from support.resp import Client
-from support.tls_server import Certificates
+from support.tls_server import Certificates, TlsServer
 
 
 class Clients(TlsTest):
@@ -228,6 +228,22 @@ class Outward(TlsTest):
             self.program("import", file, "--to", at)
             self.assertEqual(here.ask("GET", "later").value, b"too")
 
+    def test_replicaof_and_migrate_verify_the_servers_name(self):
+        self.certificates.make("server", "ca", extensions=["subjectAltName=DNS:localhost"])
+        port = self.server().tls_port
+        server = self.server("--tls-replication", "yes")
+        with server.client() as client:
+            def migrate(host):
+                client.call("SET", "key", "value")
+                return client.raw("MIGRATE", host, port, "key", 0, 5000, "REPLACE")
+
+            self.assertIn(b"IOERR", migrate("127.0.0.1"))
+            self.assertEqual(migrate("localhost"), b"+OK\r\n")
+            client.call("REPLICAOF", "127.0.0.1", port)
+            wait_until(lambda: "IP address mismatch" in server.output(), "the link is refused")
+            client.call("CONFIG", "SET", "tls-replication-verify-name", "no")
+            wait_until(lambda: client.ask("GET", "key").value == b"value", "the link is up")
+
     def program(self, *words, status=0):
         return self.run_quoris(status, *words, *self.certificates.cli_flags())
 
@@ -333,6 +349,25 @@ class Nodes(Ends):
                 cluster.wait_settled()
         with Client((node.host, node.cluster_port)) as plain:
             self.assertIn(b"this cluster port speaks TLS", plain.raw("PING"))
+
+    def test_a_standby_expects_its_sources_name_at_the_addresses_that_it_learns(self):
+        self.certificates.make("server", "ca", extensions=["subjectAltName=DNS:localhost"])
+        cluster, ports = self.cluster(), [steady_port() for _ in range(3)]
+        for port in ports:
+            cluster.add("--tls-port", str(port), *self.certificates.settings("server")).begin()
+        cluster.wait_agreed(3, JOIN_S)
+        cluster.wait_settled()
+        standby = TlsServer(self.certificates, "--tls-replication", "yes")
+        self.addCleanup(standby.stop)
+        with standby.client() as client:
+            def is_copied(key):
+                return (cluster.nodes[1].ask("SET", key, "1") == "OK"
+                        and client.ask("GET", key).value == b"1")
+
+            client.call("REPLICAOF", "localhost", ports[0])
+            cluster.wait(lambda: is_copied("before"), "the link is up", 30)
+            cluster.nodes[0].kill()
+            cluster.wait(lambda: is_copied("after"), "another node serves the link", 30)
 
     def test_a_cluster_without_plain_ports_names_those_with_tls(self):
         cluster = self.cluster()

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "base/host_port.h"
 #include "base/result.h"
@@ -36,6 +37,14 @@ class Transport {
   // ends the attempt. Bytes written before on_connected() wait for it.
   [[nodiscard]] virtual std::unique_ptr<Stream> connect(const HostPort& to,
                                                         ConnectHandler& handler) = 0;
+
+  // As connect(), for another address of the server `name`. With TLS, the server's certificate must
+  // then be valid for that name.
+  [[nodiscard]] virtual std::unique_ptr<Stream> connect_as(const HostPort& to,
+                                                           const std::string& /*name*/,
+                                                           ConnectHandler& handler) {
+    return connect(to, handler);
+  }
 };
 
 }  // namespace quoris

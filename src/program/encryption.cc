@@ -139,4 +139,14 @@ tls::ServerTerms Encryption::node_terms() const {
       .answer_to_plain = "-ERR this cluster port speaks TLS (tls-cluster yes)\r\n"};
 }
 
+std::unique_ptr<Stream> Encryption::Choice::connect_as(const HostPort& to, const std::string& name,
+                                                       ConnectHandler& handler) {
+  const SettingValues& values = settings_.values();
+  if (!(values.*setting_)) return plain_.connect(to, handler);
+  // Nodes prove the cluster secret to each other instead.
+  const bool verifies_name =
+      setting_ == &SettingValues::tls_replication && values.tls_replication_verify_name;
+  return verifies_name ? encrypted_.connect_as(to, name, handler) : encrypted_.connect(to, handler);
+}
+
 }  // namespace quoris::program

@@ -79,9 +79,11 @@ class Encryption {
 
     [[nodiscard]] std::unique_ptr<Stream> connect(const HostPort& to,
                                                   ConnectHandler& handler) override {
-      const bool is_encrypted = settings_.values().*setting_;
-      return is_encrypted ? encrypted_.connect(to, handler) : plain_.connect(to, handler);
+      return connect_as(to, to.host, handler);
     }
+
+    [[nodiscard]] std::unique_ptr<Stream> connect_as(const HostPort& to, const std::string& name,
+                                                     ConnectHandler& handler) override;
 
    private:
     const server::Settings& settings_;

@@ -343,12 +343,13 @@ SslPtr TlsContext::new_server(PeerCertificate wanted) const {
   return ssl;
 }
 
-SslPtr TlsContext::new_client(const std::string& host) const {
+SslPtr TlsContext::new_client(const std::string& host, bool verifies_name) const {
   QUORIS_ASSERT(can_connect());
   SslPtr ssl(SSL_new(client_.get()));
   if (!ssl) return ssl;
   SSL_set_connect_state(ssl.get());
-  if (!name_server(ssl.get(), server_name_.empty() ? host : server_name_, verifies_name_)) {
+  if (!name_server(ssl.get(), server_name_.empty() ? host : server_name_,
+                   verifies_name || verifies_name_)) {
     return nullptr;
   }
   return ssl;

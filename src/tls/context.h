@@ -92,7 +92,8 @@ class TlsContext {
   // For one connection. REQUIRES: can_serve(). Null: no memory.
   [[nodiscard]] SslPtr new_server(PeerCertificate wanted) const;
   // `host` is the name or IP address that is dialled. REQUIRES: can_connect().
-  [[nodiscard]] SslPtr new_client(const std::string& host) const;
+  // `verifies_name` turns TlsOptions::verifies_name on for this connection.
+  [[nodiscard]] SslPtr new_client(const std::string& host, bool verifies_name = false) const;
 
  private:
   SslContextPtr server_;

@@ -83,9 +83,11 @@ TlsStream::~TlsStream() {
   send();
 }
 
-void TlsStream::connect(Transport& transport, const HostPort& to) {
+void TlsStream::connect(Transport& transport, const HostPort& to,
+                        const std::string& verified_name) {
   QUORIS_ASSERT(inner_ == nullptr);
-  host_ = to.host;
+  verifies_name_ = !verified_name.empty();
+  host_ = verifies_name_ ? verified_name : to.host;
   inner_ = transport.connect(to, *this);
 }
 
@@ -93,7 +95,7 @@ void TlsStream::connect(Transport& transport, const HostPort& to) {
 
 void TlsStream::on_connected() {
   timer_ = around_.timers.schedule(kGreetingUs, [this] { note_silence(); });
-  if (!engine_.begin(context_.new_client(host_))) {
+  if (!engine_.begin(context_.new_client(host_, verifies_name_))) {
     return give_up(Errc::limit_exceeded, "out of memory");
   }
   static_cast<void>(go_on_greeting());

@@ -74,7 +74,8 @@ class TlsStream final : public Stream, public ConnectHandler {
   TlsStream& operator=(const TlsStream&) = delete;
   ~TlsStream() override;
 
-  void connect(Transport& transport, const HostPort& to);
+  // With a `verified_name`, the server's certificate must be valid for that name.
+  void connect(Transport& transport, const HostPort& to, const std::string& verified_name = {});
 
   void attach(StreamHandler& handler) { handler_ = &handler; }
 
@@ -146,7 +147,8 @@ class TlsStream final : public Stream, public ConnectHandler {
   const TlsContext& context_;
   const ServerTerms* terms_ = nullptr;  // null: a client
   std::unique_ptr<Stream> inner_;
-  std::string host_;  // the name or address that a client dials
+  std::string host_;  // the name or address that a client expects
+  bool verifies_name_ = false;
   OnGreeted on_greeted_;
   StreamHandler* handler_ = nullptr;
   Engine engine_;

@@ -1,7 +1,8 @@
 // TlsTransport: connections that speak TLS, over another transport's.
 //
-// A server's certificate has to be of a known authority. Its name is checked only with
-// TlsOptions::verifies_name: nodes know each other by addresses, which change.
+// A server's certificate has to be of a known authority. Its name is checked only by
+// connect_as() or with TlsOptions::verifies_name: nodes know each other by addresses, which change,
+// and rely on the cluster secret.
 // A rejected server certificate is reported as Errc::corrupt, so that callers need not retry.
 // Errors: on_failed() with the reason, the greeting's included. In TLS 1.3 a server looks at the
 // client's certificate after the greeting: that it refuses it comes as on_closed(), and stands in
@@ -24,6 +25,8 @@ class TlsTransport final : public Transport {
   // REQUIRES: the context can connect.
   [[nodiscard]] std::unique_ptr<Stream> connect(const HostPort& to,
                                                 ConnectHandler& handler) override;
+  [[nodiscard]] std::unique_ptr<Stream> connect_as(const HostPort& to, const std::string& name,
+                                                   ConnectHandler& handler) override;
 
  private:
   Surroundings around_;

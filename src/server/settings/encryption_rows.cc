@@ -100,6 +100,13 @@ constexpr SettingRow kEncryptionRows[] = {
      .flags = on_edge,
      .kind = YesNo{&V::tls_replication},
      .help = "Whether REPLICAOF and MIGRATE connect over TLS."},
+    {.name = "tls-replication-verify-name",
+     .group = SettingGroup::encryption,
+     .flags = not_in_redis | on_edge | protects,
+     .kind = YesNo{&V::tls_replication_verify_name},
+     .help = "Whether REPLICAOF, FAILOVER and MIGRATE require a certificate for the host that they "
+             "name. With `no`, as in Redis, any certificate of a trusted CA is enough to be sent "
+             "`masterauth` or keys."},
     {.name = "tls-cluster",
      .group = SettingGroup::encryption,
      .flags = on_edge,

@@ -113,6 +113,7 @@ struct SettingValues {
   CertificateField tls_auth_clients_user = CertificateField::none;
   int64_t tls_auto_reload_interval_s = 0;  // 0: never
   bool tls_replication = false;
+  bool tls_replication_verify_name = true;
   bool tls_cluster = false;
   bool tls_cluster_accept_plain = false;
   bool tls_http = false;

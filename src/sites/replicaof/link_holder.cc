@@ -162,7 +162,8 @@ void LinkHolder::connect() {
                           .password = runtime_.values().masterauth,
                           .from = {.id = from.replication_id, .offset = from.offset},
                           .asks_for_failover = asks_for_failover,
-                          .has_alternatives = !peer_.addresses.empty()},
+                          .has_alternatives = !peer_.addresses.empty(),
+                          .server_name = source_.address.host},
       self);
 }
 

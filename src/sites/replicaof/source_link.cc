@@ -108,7 +108,9 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   greetings_.push_back({"REPLCONF", "version", "9.0.0"});
   // No snapshot tells the modules' versions, and the source may have failed over to a newer one.
   greetings_.push_back({"HELLO"});
-  stream_ = transport.connect(options_.source, *this);
+  stream_ = transport.connect_as(
+      options_.source, options_.server_name.empty() ? options_.source.host : options_.server_name,
+      *this);
 }
 
 SourceLink::~SourceLink() = default;

@@ -86,6 +86,7 @@ class SourceLink final : private ConnectHandler {
     StreamPlace from;      // where to go on; without an id: from the beginning
     bool asks_for_failover = false;
     bool has_alternatives = false;  // other nodes can serve the stream, so silence ends it sooner
+    std::string server_name{};      // that its certificate must have; empty: the host of `source`
   };
 
   // What the handshake tells.
