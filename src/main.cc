@@ -37,6 +37,7 @@
 #include "program/entry.h"
 #include "program/server.h"
 #include "program/standalone_files.h"
+#include "program/tls_defaults.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"
@@ -198,6 +199,7 @@ Status check_directory(const server::Settings& settings) {
 
 Status check_config(const CommandLine& line, server::Settings& settings) {
   if (Status loaded = load_settings(line, settings); !loaded) return loaded;
+  program::apply_tls_defaults(settings);
   if (Status places = check_places(settings.values()); !places) return places;
   if (Status host = server::check_announce_host(settings.values()); !host) return host;
   if (Status keys = check_encryption(settings); !keys) return keys;

@@ -411,7 +411,8 @@ class Changes(ClusterTest):
         both = add_with_slots_ports(cluster, "--tls-slots-port", str(ports[0]),
                                     "--tls-slots-replica-port", str(ports[1]))
         start(cluster, [plain, both])
-        encrypted = cluster.add("--port", "0", "--tls-port", str(ports[4]), "--tls-slots-port",
+        encrypted = cluster.add("--port", "0", "--tls-port", str(ports[4]),
+                                "--tls-cluster", "no", "--tls-slots-port",
                                 str(ports[2]), "--tls-slots-replica-port", str(ports[3]))
         encrypted.begin()
 

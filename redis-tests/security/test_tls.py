@@ -369,6 +369,25 @@ class Nodes(Ends):
             cluster.nodes[0].kill()
             cluster.wait(lambda: is_copied("after"), "another node serves the link", 30)
 
+    def test_without_a_plain_port_only_a_new_node_encrypts_all_links(self):
+        switches = ("tls-cluster", "tls-http", "tls-sentinel", "tls-replication")
+
+        def switches_at_start(node, port):
+            socket_path = os.path.join(node.folder, "socket")
+            node.client = lambda protocol=2: Client(socket_path, protocol)
+            node.begin("--port", str(port), "--unixsocket", socket_path)
+            values = wait_until(lambda: node.ask("CONFIG", "GET", *switches), "it answers")
+            node.kill()
+            return set(values.values())
+
+        new, old = (self.cluster().add(
+            "--tls-port", str(steady_port()), "--http-port", str(steady_port()), "--sentinel-port",
+            str(steady_port()), *self.certificates.settings("server")) for _ in range(2))
+        self.assertEqual([switches_at_start(new, 0) for _ in range(2)], [{"yes"}] * 2)
+        self.assertEqual([switches_at_start(old, port) for port in (old.port, 0)], [{"no"}] * 2)
+        self.assertIn("not encrypted: tls-replication, tls-cluster, tls-sentinel, tls-http",
+                      old.output())
+
     def test_a_cluster_without_plain_ports_names_those_with_tls(self):
         cluster = self.cluster()
         ports = {}

@@ -42,7 +42,7 @@ std::string_view user_of(const SettingValues& values) {
   return values.tls_replication ? "tls-replication" : "";
 }
 
-Status check_whole(const SettingValues& values) {
+Status check_whole(const SettingValues& values, bool calls_servers) {
   const bool serves = has_tls_client_port(values) || values.tls_cluster || values.tls_http;
   if (serves && values.tls_cert_file.empty()) {
     return Error{
@@ -51,7 +51,7 @@ Status check_whole(const SettingValues& values) {
   }
   const bool looks_at_clients = (has_tls_client_port(values) || values.tls_http) &&
                                 values.tls_auth_clients != ClientCertificate::no;
-  const bool looks_at_nodes = values.tls_cluster || values.tls_replication;
+  const bool looks_at_nodes = values.tls_cluster || calls_servers;
   const bool has_authority = !values.tls_ca_cert_file.empty() || !values.tls_ca_cert_dir.empty();
   if ((looks_at_clients || looks_at_nodes) && !has_authority) {
     return Error{
@@ -77,7 +77,10 @@ Status Encryption::load(Occasion occasion) {
   }
   tls::TlsOptions options = options_of(values);
   options.must_accept_itself = occasion == Occasion::reload && values.tls_cluster;
-  Status status = check_whole(values);
+  // As a mere default, tls-replication must not ask a node that calls nobody for a CA.
+  const bool calls_servers =
+      values.tls_replication && (values.port != 0 || settings_.is_given("tls-replication"));
+  Status status = check_whole(values, calls_servers);
   if (status) status = context_.load(options);
   if (!status && !is_used) {
     log_.write(LogLevel::warning,
@@ -94,7 +97,7 @@ Status Encryption::load(Occasion occasion) {
                "the cluster port accepts links without TLS or a certificate. Remove "
                "tls-cluster-accept-plain once all nodes have tls-cluster");
   }
-  if ((values.tls_cluster || values.tls_replication) && !context_.allows_client_auth()) {
+  if ((values.tls_cluster || calls_servers) && !context_.allows_client_auth()) {
     log_.write(
         LogLevel::warning,
         "the certificate in {} lacks clientAuth in its extendedKeyUsage: servers that ask for a "

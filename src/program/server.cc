@@ -23,6 +23,7 @@
 #include "net/sockets.h"
 #include "persistence/manifest.h"
 #include "program/standalone_files.h"
+#include "program/tls_defaults.h"
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/special_settings.h"
@@ -181,10 +182,14 @@ void Server::set_busy(bool is_busy) {
 // --- the start ----------------------------------------------------------------------------------
 
 Status Server::start() {
+  const bool has_tls_defaults = apply_tls_defaults(settings_);
   if (Status status = make_parts(); !status) return status;
   if (Status status = find_paths(); !status) return status;
   if (Status status = server::load_users(settings_, &net::read_file); !status) return status;
   if (Status status = set_aside_empty_standalone(*disk_, values(), *sink_); !status) return status;
+  if (has_tls_defaults) {
+    if (Status status = keep_tls_defaults(*disk_, values().data_dir); !status) return status;
+  }
   if (Status status = open_directory_or_quarantine(); !status) return status;
   const int64_t maxclients = values().maxclients;
   if (Status status = fit_maxclients(); !status) return status;

@@ -18,7 +18,8 @@ constexpr SettingRow kEncryptionRows[] = {
      .flags = on_edge,
      .kind = Integer{.field = &V::tls_port, .low = 0, .high = 65535},
      .help = "TLS port for clients, on the addresses of `bind`. 0: none. Add `port 0` to allow "
-             "only encrypted connections."},
+             "only encrypted connections. In a new data directory, `tls-cluster`, `tls-http`, "
+             "`tls-sentinel` and `tls-replication` then default to `yes`."},
     {.name = "tls-cert-file",
      .group = SettingGroup::encryption,
      .flags = on_edge,
