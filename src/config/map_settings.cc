@@ -138,11 +138,8 @@ bool set_in_map(ContextOf<NodeView> context, std::span<const Settings::Change> c
   size_t count = 0;
   for (const Settings::Change& change : changes) {
     const SettingRow* row = find_setting(change.name);
-    // Confirming the value that an upgrade has implied ends the notice loss-consent-off.
-    const bool confirms = row != nullptr && row->name == topology::kOnDataLossSetting &&
-                          changes.size() == 1 && !cluster->map().has(row->name);
     if (row != nullptr && change.value == format_setting(*row, node.runtime.values()) &&
-        !confirms && !(changes.size() == 1 && has_older_default(cluster->map(), *row))) {
+        !(changes.size() == 1 && has_older_default(cluster->map(), *row))) {
       continue;
     }
     ++count;

@@ -224,12 +224,6 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "a node that is no cache acknowledges writes before they are on disk",
      .remedy = "Set `appendonly yes` and `appendfsync always` on every node, or an `allkeys` "
                "`maxmemory-policy` for a cache."},
-    {.id = Condition::loss_consent_off,
-     .name = "loss-consent-off",
-     .severity = Severity::notice,
-     .scope = ConditionScope::view,
-     .cause = "this upgraded cluster accepts the loss of data when nodes come back empty",
-     .remedy = "Set `on-data-loss` with `CONFIG SET`."},
     {.id = Condition::newcomer_waiting,
      .name = "newcomer-waiting",
      .severity = Severity::warning,

@@ -49,7 +49,6 @@ enum class Condition : uint8_t {
   possible_loss,
   possible_loss_tolerated,
   not_durable,
-  loss_consent_off,
 
   newcomer_waiting,
   heal_blocked,

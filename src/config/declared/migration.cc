@@ -30,7 +30,6 @@ struct OldDefault {
   std::string_view value;
 };
 
-// `on-data-loss` is not among these, because it stays unset until an operator chooses a value.
 constexpr OldDefault kOldDefaults[] = {
     {kHealAfterSetting, "0"},                  // before 0.5.0
     {kForgetAfterSetting, "0"},                // before 0.5.0
@@ -66,6 +65,12 @@ std::vector<MapChange> write_old_defaults(const ClusterMap& map) {
         topology::ReplaceSetting{.name = std::string(topology::kAutoSplitSetting.name),
                                  .seen = std::nullopt,
                                  .value = "no"});
+  }
+  // This old default loses data, so the present one replaces it.
+  if (const std::string_view key = topology::kOnDataLossSetting; !map.has(key)) {
+    changes.emplace_back(topology::ReplaceSetting{.name = std::string(key),
+                                                  .seen = std::nullopt,
+                                                  .value = default_value(*find_setting(key))});
   }
   return changes;
 }

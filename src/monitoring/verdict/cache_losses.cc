@@ -9,8 +9,7 @@
 namespace quoris::server {
 
 bool tolerates_loss(const SettingValues& values) {
-  return values.on_data_loss != OnDataLoss::wait &&
-         (evicts_any_key(values.maxmemory_policy) || !values.appendonly) &&
+  return values.on_data_loss != OnDataLoss::wait && evicts_any_key(values.maxmemory_policy) &&
          !QUORIS_PLANTED("loss: a cache waits for consent");
 }
 

@@ -14,7 +14,7 @@ namespace quoris::server {
 struct NodeView;
 struct SettingValues;
 
-// The node may evict any key or keeps no log, and `on-data-loss` is not `wait`.
+// The node may evict any key, and `on-data-loss` is not `wait`.
 [[nodiscard]] bool tolerates_loss(const SettingValues& values);
 
 class CacheLosses {

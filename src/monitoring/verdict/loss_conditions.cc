@@ -33,10 +33,6 @@ void add_loss_conditions(const topology::ClusterMap& map, const SettingValues& v
   if (!map.shares_data()) return;
   add_awaited_consent(map, verdict);
   const bool is_cache = tolerates_loss(values);
-  if (!is_cache && map.find_setting(topology::kOnDataLossSetting) == nullptr &&
-      map.members.size() > 1) {
-    verdict.add(Condition::loss_consent_off);
-  }
   const topology::UnacknowledgedLosses losses = unacknowledged_losses(map);
   if (losses.partitions == 0) return;
   verdict.add(

@@ -32,8 +32,7 @@ constexpr SettingRow kHealingSettingRows[] = {
      .kind = choice<&V::on_data_loss>(kOnDataLossNames),
      .help = "What happens to keys whose replicas have mostly come back with empty disks. `wait`: "
              "they are unavailable until CLUSTER REMOVE FORCE. `continue`: they are served from "
-             "what is left. `auto`: continue with an allkeys eviction policy or with appendonly "
-             "no, and wait otherwise. A cluster created before 0.6.0 starts with `continue`."},
+             "what is left. `auto`: continue with an allkeys eviction policy, and wait otherwise."},
     {.name = "degraded-latency",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

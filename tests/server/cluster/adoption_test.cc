@@ -473,7 +473,6 @@ TEST_CASE("declared: the migration writes the old defaults once", "[server]") {
     CHECK(cluster.value("heal-after") == "0");
     CHECK(cluster.value("forget-after") == "0");
     CHECK(cluster.value("spread-replicas") == "no");
-    CHECK(cluster.value("on-data-loss") == "continue");
     CHECK(cluster.condition() == "overridden");
     CHECK(describe_undeclared_values(cluster.map).empty());
     CHECK(is_healing_unconfirmed(cluster.map));
@@ -481,11 +480,11 @@ TEST_CASE("declared: the migration writes the old defaults once", "[server]") {
     if (next.changes.empty()) break;
     cluster.must(next.changes.front());
   }
-  CHECK(changes == 6);  // the mark, three values and two records
+  CHECK(changes == 7);  // the mark, four values and two records
   CHECK(cluster.map.copy_setting("heal-after") == "0");
   CHECK(cluster.map.copy_setting("forget-after") == "0");
   CHECK(cluster.map.copy_setting("spread-replicas") == "no");
-  CHECK_FALSE(cluster.map.has("on-data-loss"));
+  CHECK(cluster.map.copy_setting("on-data-loss") == "auto");
   CHECK(has_adoption_records(cluster.map));
 }
 

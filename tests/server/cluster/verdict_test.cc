@@ -30,10 +30,8 @@ class JudgedMembers : public ThreeMembers {
     const bool is_alone = run_until(
         [&] {
           causes = verdict().conditions;
-          std::erase_if(causes, [](const ActiveCondition& each) {
-            // The fixture bootstraps without the default settings.
-            return !each.caused_by.empty() || each.name == "loss-consent-off";
-          });
+          std::erase_if(causes,
+                        [](const ActiveCondition& each) { return !each.caused_by.empty(); });
           return causes.size() == 1 && causes[0].text().starts_with(text) &&
                  has(causes[0].next, next);
         },

@@ -72,9 +72,7 @@ TEST_CASE("lost data: empty namesakes wait for FORCE, which leaves no warning", 
 
 TEST_CASE("lost data: `continue` warns until the loss is acknowledged", "[sim][stories]") {
   Site site;
-  CHECK(site.shows(Condition::loss_consent_off));
   site.empty_the_holders("continue");
-  CHECK_FALSE(site.shows(Condition::loss_consent_off));
   CHECK(site.serves());
   CHECK(site.shows(Condition::possible_loss));
   site.client.expect("CLUSTER ACKNOWLEDGE", "OK");
@@ -92,6 +90,12 @@ TEST_CASE("lost data: a cache continues, with a notice that expires", "[sim][sto
            !losses.next_change(site.map(), 0) &&
            losses.next_change(site.map(), server::CacheLosses::kNoticeNs);
   });
+}
+
+TEST_CASE("lost data: a node without a log is no cache", "[sim][stories]") {
+  server::SettingValues values;
+  values.appendonly = false;
+  CHECK_FALSE(server::tolerates_loss(values));
 }
 
 TEST_CASE("lost data: the map has a power cut's loss before the epoch begins", "[sim][stories]") {
