@@ -17,7 +17,9 @@ namespace quoris::net {
 
 namespace {
 
-constexpr mode_t kDefaultMode = 0644;
+constexpr mode_t kPidFileMode = 0644;
+constexpr mode_t kPrivateFileMode = 0600;
+constexpr mode_t kPrivateDirectoryMode = 0700;
 constexpr mode_t kPermissionBits = 07777;
 
 Result<std::string> read_to_end(int descriptor, const std::string& name) {
@@ -118,7 +120,7 @@ bool is_writable_directory(const std::string& path) {
 }
 
 Status replace_file(const std::string& path, std::string_view content) {
-  mode_t mode = kDefaultMode;
+  mode_t mode = kPrivateFileMode;
 
   struct stat state {};
 
@@ -138,7 +140,7 @@ Status replace_file(const std::string& path, std::string_view content) {
 
 Status write_pid_file(const std::string& path) {
   const FileDescriptor file(
-      ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kDefaultMode));
+      ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kPidFileMode));
   if (!file) return os_error("cannot create the pid file " + path, errno);
   return write_all(file.get(), std::to_string(getpid()) + "\n", path);
 }
@@ -168,8 +170,10 @@ Result<std::vector<std::string>> make_directories(const std::string& path) {
        each = each.parent_path()) {
     missing.push_back(each.string());
   }
-  std::filesystem::create_directories(path, error);
+  const bool is_made = std::filesystem::create_directories(path, error);
   if (error) return os_error("cannot create the directory " + path, error.value());
+  // Its parents may also hold other users' directories. Some file systems have no modes.
+  if (is_made) static_cast<void>(chmod(path.c_str(), kPrivateDirectoryMode));
   for (const std::string& each : missing) {
     if (const Status synced = sync_directory_of(each); !synced) return synced.error();
   }

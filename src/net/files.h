@@ -45,7 +45,8 @@ inline constexpr size_t kFileSizeMax = 16UL * 1024 * 1024;
 [[nodiscard]] bool is_writable_directory(const std::string& path);
 
 // Afterwards the file has the new content or the old one, also after a power cut: a temporary
-// file beside it is written, synced and renamed. Keeps the permissions of a file that was there.
+// file beside it is written, synced and renamed. Keeps the permissions of a file that was there,
+// and gives a new one mode 0600.
 [[nodiscard]] Status replace_file(const std::string& path, std::string_view content);
 
 // This process's id and a line end.
@@ -60,6 +61,7 @@ void remove_own_pid_file(const std::string& path);
 [[nodiscard]] Status sync_directory(const std::string& path);
 
 // With all parents, durable at once; fine when it exists. Those that were missing, `path` first.
+// A new `path` gets mode 0700.
 [[nodiscard]] Result<std::vector<std::string>> make_directories(const std::string& path);
 // In this order, as far as they are empty.
 void remove_directories(const std::vector<std::string>& paths);

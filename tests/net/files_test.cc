@@ -24,7 +24,7 @@ TEST_CASE("files: a file is replaced whole, keeps its permissions and leaves not
   const Directory directory;
   const std::string path = directory.path + "/quoris.conf";
   REQUIRE(replace_file(path, "port 1\n"));
-  REQUIRE(chmod(path.c_str(), 0600) == 0);
+  REQUIRE(chmod(path.c_str(), 0640) == 0);
   const std::string large(100'000, 'x');
   REQUIRE(replace_file(path, large));
   CHECK(*read_file(path) == large);
@@ -32,12 +32,23 @@ TEST_CASE("files: a file is replaced whole, keeps its permissions and leaves not
   struct stat state {};
 
   REQUIRE(stat(path.c_str(), &state) == 0);
-  CHECK((state.st_mode & 0777) == 0600);
+  CHECK((state.st_mode & 0777) == 0640);
   size_t entries = 0;
   for ([[maybe_unused]] const auto& entry : std::filesystem::directory_iterator(directory.path)) {
     ++entries;
   }
   CHECK(entries == 1);
+}
+
+TEST_CASE("files: new files and directories are private", "[net]") {
+  using std::filesystem::perms;
+  const Directory directory;
+  const std::string data = directory.path + "/nodes/first";
+  REQUIRE(make_directories(data));
+  REQUIRE(replace_file(data + "/users.acl", "user default off\n"));
+  CHECK(std::filesystem::status(data).permissions() == perms::owner_all);
+  CHECK(std::filesystem::status(data + "/users.acl").permissions() ==
+        (perms::owner_read | perms::owner_write));
 }
 
 TEST_CASE("files: errors name the path and the reason", "[net]") {
