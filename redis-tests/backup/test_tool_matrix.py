@@ -65,6 +65,14 @@ class Matrix(ToolTest):
             if tool in cells:
                 self.assertEqual((output / file).exists(), cells[tool][0] == 0, tool)
 
+    def test_an_export_replaces_a_file_only_on_request(self):
+        self.dump.write_text("last night")
+        export = ("export", "--from", url(self.source), "--rdb", self.dump)
+        self.quoris(*export, status=1, says="already exists")
+        self.assertEqual(self.dump.read_text(), "last night")
+        self.quoris(*export, "--overwrite")
+        self.assertTrue(self.dump.read_bytes().startswith(b"REDIS"))
+
     def test_an_address_in_the_style_of_redis_cli(self):
         for tool, status in (("backup", 1), ("export", 1), ("restore", 1), ("import", 1),
                              ("leave", 1), ("verify", 2), ("copy", 2), ("status", 3)):

@@ -438,7 +438,7 @@ class Moving(ToolTest):
         path.write_bytes(rdb_file({b"old": old.rdb_value(), b"k": model.rdb_value()}))
         source = self.server()
         self.quoris("import", path, "--to", url(source), status=3, says="MBbloom--")
-        self.quoris("export", "--rdb", path, "--from", url(source))
+        self.quoris("export", "--rdb", path, "--overwrite", "--from", url(source))
         self.quoris("import", path, *self.to)
         self.assertEqual(dump_of(self.target, "k"), model.chunks())
 

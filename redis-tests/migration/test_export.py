@@ -41,7 +41,7 @@ class ExportTest(ClusterTest):
 
     def exported(self, port, status=0, options=()):
         return self.run_program(QUORIS, "export", "--rdb", self.path, "--from",
-                                f"127.0.0.1:{port}", *options, status=status)
+                                f"127.0.0.1:{port}", "--overwrite", *options, status=status)
 
     def check_file(self, source, databases=1):
         """redis-server loads it, and has the same."""

@@ -42,7 +42,8 @@ class Exporting(BankTest):
         self.path = os.path.join(self.folder, "dump.rdb")
 
     def export_command(self, node):
-        return [QUORIS, "export", "--rdb", self.path, "--from", f"127.0.0.1:{node.port}"]
+        return [QUORIS, "export", "--rdb", self.path, "--overwrite", "--from",
+                f"127.0.0.1:{node.port}"]
 
     def check_file(self, acknowledged, fillers=FILLERS):
         redis = self.server(start_oracle, "--dir", self.folder)

@@ -251,7 +251,7 @@ class Outward(TlsTest):
         self.certificates.make("server", "ca", extensions=["subjectAltName=DNS:localhost"])
         port = self.server().tls_port
         file = self.certificates.path("dump.rdb")
-        export = ("export", "--rdb", file, "--from")
+        export = ("export", "--rdb", file, "--overwrite", "--from")
         self.program(*export, f"localhost:{port}")
         files = [flag for flag in self.certificates.cli_flags() if flag != "--tls"]
         self.run_quoris(0, "backup", "--from", f"rediss://localhost:{port}", file + ".d", *files)
@@ -271,7 +271,7 @@ class Outward(TlsTest):
         file = self.certificates.path("dump.rdb")
         for protocol in ("TLSv1.2", "TLSv1.3"):
             at = f"127.0.0.1:{self.server('--tls-protocols', protocol).tls_port}"
-            self.program("export", "--rdb", file, "--from", at)
+            self.program("export", "--rdb", file, "--overwrite", "--from", at)
             for name in ("", "stranger", "unfit"):
                 flags = self.certificates.cli_flags(name)
                 said = self.run_quoris(1, "import", file, "--to", at, *flags)

@@ -59,7 +59,8 @@ Syntax export_syntax() {
               "a file that Redis 7.0 and later load. The file holds the keys as they were when\n"
               "the export began, with every transaction and script whole or not at all.\n",
           .operands_max = 0,
-          .flags = {{"rdb", "FILE", "the output file; an existing file is replaced"},
+          .flags = {{"rdb", "FILE", "the output file"},
+                    {"overwrite", "", "replaces an existing file, once the new one is complete"},
                     {"from", "ADDRESS", "HOST:PORT, or a redis:// or rediss:// URL"}}};
 }
 
@@ -69,11 +70,15 @@ Result<ExportOptions> export_options(const Arguments& arguments) {
   Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
   if (!server) return server.error();
   server->client = server->client.at(server->client.addresses.back());
-  return ExportOptions{.path = path, .server = *server};
+  return ExportOptions{.path = path, .server = *server, .overwrites = arguments.has("overwrite")};
 }
 
 Status run_export(Disk& disk, const Client::Edge& edge, const ExportOptions& options,
                   const LineSink& print) {
+  if (!options.overwrites && disk.open(options.path, Disk::Open::read)) {
+    return Error{Errc::already_exists,
+                 options.path + " already exists; name a new file, or add --overwrite"};
+  }
   for (int attempt = 1;; ++attempt) {
     Download download;
     Status done = write_whole_file(disk, options.path, [&](const ByteSink& sink) {

@@ -16,6 +16,7 @@ namespace quoris::tools {
 struct ExportOptions {
   std::string path;
   Endpoint server;
+  bool overwrites = false;
 };
 
 [[nodiscard]] Syntax export_syntax();
