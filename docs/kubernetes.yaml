@@ -39,8 +39,8 @@ data:
     recover() {
       if belongs_to "$1"; then touch recovering && sync .; fi
       if [ -e recovering ]; then
-        local flags=(--complete)
-        if [ "$2" = allow-missing ]; then flags=(); fi
+        local flags=()
+        if [ "$2" = allow-missing ]; then flags=(--partial); fi
         if ! quoris recover --new-cluster "${flags[@]}" .; then
           if belongs_to "$1"; then rm recovering && sync .; fi
           echo "Name another pod, or set recovery.allowMissingPartitions if this one has some data."

@@ -312,15 +312,16 @@ int run_recover(const CommandLine& line) {
   net::UvRng rng;
   const tools::restore::Survivor survivor =
       tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);
-  if (line.requires_complete && survivor.lacking > 0) {
-    return fail({Errc::not_found,
-                 "this node lacks data, so nothing was changed. Its files have no complete "
-                 "replica of " +
-                     counted(survivor.lacking, "partition")});
-  }
-  auto required = control::RequiredReplicas::any;
+  auto required = control::RequiredReplicas::all;
+  if (line.accepts_partial) required = control::RequiredReplicas::any;
   if (line.accepts_empty) required = control::RequiredReplicas::none;
-  if (line.requires_complete) required = control::RequiredReplicas::all;
+  if (required == control::RequiredReplicas::all && survivor.lacking > 0) {
+    return fail({Errc::not_found,
+                 fmt::format("this node lacks data, so nothing was changed. Its files have no "
+                             "complete replica of {}. Recover another node, or accept the loss "
+                             "with --partial, or with --empty if it has no replica at all",
+                             counted(survivor.lacking, "partition"))});
+  }
   const Status done = control::recover_as_new_cluster(
       disk, rng, line.data_dir, &print_line, survivor.is_sharded, required, survivor.key_layout);
   if (!done) return fail(done.error());

@@ -95,7 +95,8 @@ class WholeTransactions(BankTest):
         with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
             unpack("format4-transaction", folder)
             copies = self.backups(*[os.path.join(folder, "n1")] * 2)
-        self.assertIn("come from 1 member,", self.restore(*copies, *self.to, "--newest"))
+        self.refused("come from 1 member,", *copies, *self.to, "--newest")
+        self.assertIn("WARNING: these", self.restore(*copies, *self.to, "--newest", "--partial"))
 
 
 class Recover(BankTest):
@@ -147,7 +148,7 @@ class Recover(BankTest):
         self.assertIn("TRANSACTIONS MAY BE TORN", said)
         self.assertIn(f"quoris restore {self.survivor.data}", said)
         target = self.server()
-        self.restore(self.survivor.data, "--to", f"127.0.0.1:{target.port}")
+        self.restore(self.survivor.data, "--partial", "--to", f"127.0.0.1:{target.port}")
         with target.client() as client:
             self.assertEqual(client.call("MGET", *self.keys), [b"old", b"old"])
 

@@ -74,8 +74,7 @@ class Recovery(ToolTest):
         nodes = self.cluster(3, "--partitions", "16")
         nodes.wait_settled()
         nodes.nodes[0].kill()
-        self.quoris("recover", "--new-cluster", "--complete", nodes.nodes[0].data,
-                    says="16 are complete")
+        self.quoris("recover", "--new-cluster", nodes.nodes[0].data, says="16 are complete")
 
     def test_emptied_seeds_create_no_cluster_beside_the_survivor(self):
         survivor, *seeds = self.start_nodes("--partitions", "1")

@@ -219,8 +219,9 @@ Status check_holdings(const Holdings& holdings, RequiredReplicas required) {
                  "accept a cluster without data with --empty"};
   }
   if (required == RequiredReplicas::all && holdings.incomplete + holdings.none > 0) {
-    return Error{Errc::not_found,
-                 "this node lacks data, so nothing was changed. " + describe_holdings(holdings)};
+    return Error{Errc::not_found, "this node lacks data, so nothing was changed. " +
+                                      describe_holdings(holdings) +
+                                      " Recover another node, or accept the loss with --partial"};
   }
   return ok();
 }

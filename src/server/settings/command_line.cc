@@ -306,8 +306,8 @@ constexpr std::string_view kRecoverUsage =
     "Turns one surviving node into a new cluster, after a majority of the voters is permanently "
     "lost.\n"
     "Data that only other nodes had is lost, and they can rejoin only with empty directories.\n\n"
-    "  --complete  refuses a node that lacks a complete replica of some partition\n"
-    "  --empty     accepts a node without any replica";
+    "  --partial  accepts a node that lacks a complete replica of some partition\n"
+    "  --empty    accepts a node without any replica";
 
 Result<CommandLine> parse_recover(std::span<const std::string> arguments) {
   if (const Status valid = refuse_urls(arguments); !valid) return valid.error();
@@ -321,10 +321,10 @@ Result<CommandLine> parse_recover(std::span<const std::string> arguments) {
   for (const std::string& argument : arguments) {
     if (argument == "--new-cluster" && !is_meant) {
       is_meant = true;
-    } else if (argument == "--empty" && !line.requires_complete) {
+    } else if (argument == "--empty") {
       line.accepts_empty = true;
-    } else if (argument == "--complete" && !line.accepts_empty) {
-      line.requires_complete = true;
+    } else if (argument == "--partial") {
+      line.accepts_partial = true;
     } else if (!argument.empty() && argument.front() != '-' && line.data_dir.empty()) {
       line.data_dir = argument;
     } else {

@@ -71,7 +71,7 @@ struct CommandLine {
   std::vector<Assignment> assignments;  // in the order of the flags
   std::string data_dir;                 // of the checks and of `recover`
   bool accepts_empty = false;           // recover --empty
-  bool requires_complete = false;       // recover --complete
+  bool accepts_partial = false;         // recover --partial
   std::vector<std::string> rest;        // for a subcommand that reads its own options
 };
 

@@ -142,7 +142,7 @@ class Restorer {
     if (Status whole = check_whole(choose_replicas(replica_states())); !whole) return whole;
     const bool has_moment = options_.has_moment();
     if (Status found = has_moment ? choose_cut_of_moment() : choose_cut(); !found) return found;
-    if (!has_moment) warn_of_missing_members();
+    if (Status enough = has_moment ? ok() : check_enough_members(); !enough) return enough;
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
       for (const auto& source : cut_.sources) partitions.push_back(source == i);
@@ -258,13 +258,20 @@ class Restorer {
     return uncovered;
   }
 
-  void warn_of_missing_members() const {
+  Status check_enough_members() const {
     const uint64_t uncovered = uncovered_partitions();
-    if (uncovered == 0) return;
-    print_(
-        fmt::format("WARNING: these directories come from {}, and hold fewer than half of the "
-                    "replicas of {}. Writes that only other members had are missing",
-                    counted(present_members().size(), "member"), counted(uncovered, "partition")));
+    if (uncovered == 0) return ok();
+    const std::string what = fmt::format(
+        "these directories come from {}, and hold fewer than half of the replicas of "
+        "{}. Writes that only other members had are missing",
+        counted(present_members().size(), "member"), counted(uncovered, "partition"));
+    if (!options_.is_partial) {
+      return Error{
+          Errc::not_found,
+          what + ". Name the directories of more nodes, or restore what there is with --partial"};
+    }
+    print_("WARNING: " + what);
+    return ok();
   }
 
   Status check_whole(const Choice& choice) {

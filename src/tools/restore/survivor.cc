@@ -43,7 +43,7 @@ std::vector<std::string> describe_transactions(Backup& backup) {
   }
   return {"TRANSACTIONS MAY BE TORN: some partitions have transactions that others may lack.",
           "For whole ones, don't start this node: roll back into a new node or cluster with",
-          fmt::format("`quoris restore {} --to HOST:PORT`.", backup.directory())};
+          fmt::format("`quoris restore {} --partial --to HOST:PORT`.", backup.directory())};
 }
 
 }  // namespace
