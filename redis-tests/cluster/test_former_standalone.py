@@ -48,7 +48,8 @@ class FormerStandalone(ClusterTest):
         os.renames(f"{interrupted.data}/quoris.manifest",
                    f"{interrupted.data}/set-aside/quoris.manifest")
         for node in nodes:
-            pathlib.Path(node.data, "users.acl").write_text("user shop on\n", encoding="ascii")
+            pathlib.Path(node.data, "users.acl").write_text(
+                "user default on nopass ~* &* +@all\nuser shop on\n", encoding="ascii")
             node.seeds = [each.cluster_address for each in nodes]
             node.begin()
         cluster.wait_agreed(3, FORM_S)

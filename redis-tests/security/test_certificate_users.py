@@ -14,6 +14,7 @@ from support.harness import wait_until
 from support.peers import newest
 
 READER = ("on", "~*", "+@read", "+acl|whoami")
+NOAUTH = "NOAUTH Authentication required."
 
 
 class CertificateUsers(TlsTest):
@@ -40,12 +41,13 @@ class CertificateUsers(TlsTest):
 
     def test_the_chosen_field_names_the_user(self):
         self.assertEqual(self.users_of_certificates(),
-                         {"CN": ["client", "default", "default"],
+                         {"CN": ["client", NOAUTH, "default"],
                           "URI": ["default", "urn:b", "default"], "off": ["default"] * 3})
 
-    def test_valkey_chooses_the_same_users(self):
+    def test_valkey_chooses_the_same_users_except_for_an_unknown_name(self):
+        ours = self.users_of_certificates()
         self.assertEqual(self.users_of_certificates(binary=newest("valkey").path),
-                         self.users_of_certificates())
+                         {**ours, "CN": ["client", "default", "default"]})
 
     def test_the_rules_apply_also_after_reset(self):
         self.start()
@@ -74,9 +76,14 @@ class CertificateUsers(TlsTest):
     def test_a_new_user_applies_to_a_client_that_is_already_connected(self):
         self.start()
         client = self.redis(self.node, "server")
-        self.assertEqual(client.acl_whoami(), "default")
+        self.assertRaises(redis.exceptions.AuthenticationError, client.acl_whoami)
         self.admin.call("ACL", "SETUSER", "server", *READER)
         self.assertEqual(client.acl_whoami(), "server")
+
+    def test_a_deleted_user_does_not_become_the_default_user(self):
+        self.start()
+        self.admin.call("ACL", "DELUSER", "client")
+        self.assertEqual(self.run_as("client", "FLUSHALL"), NOAUTH)
 
     def test_https_has_the_same_user(self):
         port = steady_port()

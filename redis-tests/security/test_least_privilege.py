@@ -171,13 +171,17 @@ class Files(unittest.TestCase):
         self.start().call("AUTH", f"{MARKER} ")
         self.assertIn("the file ends with a space", self.server.output())
 
-    def test_an_empty_acl_file_does_not_open_the_server_silently(self):
-        Path(self.server.folder, "users.acl").touch()
+    def test_an_acl_file_without_the_default_user_does_not_open_the_server(self):
+        file = Path(self.server.folder, "users.acl")
         self.server.arguments += ["--aclfile", "users.acl"]
+        for text, said in (("", "has no users"), ("user ann on\n", "has no line for the default")):
+            file.write_text(text)
+            self.assertRaisesRegex(AssertionError, f"users.acl {said}", self.server.start)
+        file.write_text(f"user default on >{MARKER} +@all\n")
         client = self.start()
-        self.assertIn("users.acl has no users", self.server.output())
-        client.call("ACL", "SETUSER", "default", f">{MARKER}")
-        self.assertIn(b"has no users", client.raw("ACL", "LOAD"))
+        client.call("AUTH", MARKER)
+        file.write_text("user ann on\n")
+        self.assertIn(b"has no line for the default user", client.raw("ACL", "LOAD"))
         with self.server.client() as other:
             self.assertIn(b"NOAUTH", other.raw("PING"))
 

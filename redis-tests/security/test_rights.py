@@ -32,7 +32,7 @@ class Rights(EachWay, ServerTest):
         line = "user ann on nopass rate=7 consistency=strong ~a resetchannels -@all +get"
         path = os.path.join(server.folder, "users.acl")
         with open(path, "w") as file:
-            file.write(line + "\n")
+            file.write(line + "\nuser default on nopass ~* &* +@all\n")
         server.start()
         with server.client() as client:
             self.assertEqual(client.call("ACL", "LIST")[0].decode(), line)

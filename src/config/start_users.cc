@@ -59,11 +59,13 @@ Status load_users(Settings& settings, const ReadFile& read) {
   const bool has_default =
       std::ranges::count(*users, access::User::kDefaultName, &access::User::name) > 0;
   if (!path.empty() && !has_default && values.requirepass.empty()) {
-    settings.add_warning(
-        fmt::format("the ACL file {} {}, so it leaves the default user without a password and with "
-                    "all permissions. Define "
-                    "that user, or set requirepass",
-                    path, users->empty() ? "has no users" : "has no line for the default user"));
+    return Error{
+        Errc::invalid_argument,
+        fmt::format(
+            "the ACL file {} {}, so it would leave the default user without a password and with "
+            "all permissions. Define "
+            "that user, or set requirepass",
+            path, users->empty() ? "has no users" : "has no line for the default user")};
   }
   std::vector<std::string> lines;
   for (const access::User& user : *users) lines.push_back(access::line_of(user));

@@ -335,6 +335,8 @@ TEST_CASE("start users: lines and an ACL file, and what is wrong with them", "[s
 
   Settings file{command_table()};
   REQUIRE(give(file, "aclfile", {"users.acl"}));
+  CHECK_FALSE(load_users(file, read));
+  REQUIRE(give(file, "requirepass", {"secret"}));
   REQUIRE(load_users(file, read));
   CHECK(file.values().users.size() == 1);
   REQUIRE(give(file, "aclfile", {"/broken.acl"}));

@@ -126,8 +126,8 @@ def make_alone(program, name):
     server = Server(program, "--appendonly", "yes", "--appendfsync", "always",
                     "--aclfile", USERS_FILE, started=False)
     try:
-        with open(os.path.join(server.folder, USERS_FILE), "x", encoding="ascii"):
-            pass
+        with open(os.path.join(server.folder, USERS_FILE), "x", encoding="ascii") as file:
+            file.write("user default on nopass ~* &* +@all\n")
         server.start()
         client = server.client()
         fill_beside(client)

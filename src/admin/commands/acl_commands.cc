@@ -181,12 +181,13 @@ void handle_acl_load(NodeContext& context) {
   auto users =
       access::read_users(*text, node.runtime.values().aclfile, node.exec.rights().rule_context());
   if (!users) return context.reply().error("ERR " + users.error());
-  // An empty file is more likely truncated than meant to turn authentication off.
-  if (users->empty() && node.exec.rights().needs_login() &&
+  const bool has_default =
+      std::ranges::count(*users, access::User::kDefaultName, &access::User::name) > 0;
+  if (!has_default && node.exec.rights().needs_login() &&
       node.runtime.values().requirepass.empty()) {
     return context.reply().error(
-        "ERR nothing was changed: the ACL file has no users. To allow access without a password, "
-        "give the default user a line with nopass");
+        "ERR nothing was changed: the ACL file has no line for the default user. To allow access "
+        "without a password, give that user a line with nopass");
   }
   std::vector<std::string> present;
   for (const auto& [name, user] : node.exec.rights().users()) {

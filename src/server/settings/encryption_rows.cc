@@ -88,8 +88,8 @@ constexpr SettingRow kEncryptionRows[] = {
                values.tls_auth_clients_user = static_cast<CertificateField>(value);
              }},
      .help = "Logs a client in as the ACL user that its certificate names. `CN`: by the common "
-             "name. `URI`: by a URI in `subjectAltName`. If there is no such user, the client is "
-             "the default user."},
+             "name. `URI`: by a URI in `subjectAltName`. If there is no such user, the client "
+             "gets `-NOAUTH`."},
     {.name = "tls-auto-reload-interval",
      .group = SettingGroup::encryption,
      .flags = on_edge,

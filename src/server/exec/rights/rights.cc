@@ -158,11 +158,12 @@ std::vector<std::string> Rights::certificate_names(const Session& session) const
   return session.stream().peer_names(runtime_.values().tls_auth_clients_user);
 }
 
-// A disabled user's session stays unauthenticated. Falling back to the default user instead could
-// give it more permissions than it had before the user was disabled.
+// The session of an unknown or disabled user stays unauthenticated. Falling back to the default
+// user could give it more permissions than it had before its user was deleted or disabled.
 void Rights::log_in_by_certificate(Session& session) {
   const std::vector<std::string> names = certificate_names(session);
   if (names.empty()) return;
+  session.authenticated = false;
   for (const std::string& name : names) {
     const User* const user = find(name);
     if (user == nullptr) continue;
@@ -175,7 +176,7 @@ void Rights::log_in_by_certificate(Session& session) {
 }
 
 // A client can connect before this node knows the user that its certificate names, for example
-// while the node joins its cluster. That client must not keep the default user's permissions.
+// while the node joins its cluster. A new connection logs that client in.
 void Rights::close_anonymous_sessions_of(const std::string& name, const Session* requester) {
   if (needs_login() || runtime_.values().tls_auth_clients_user == CertificateField::none) return;
   for (Session* session : connections_.clients().all()) {
@@ -202,7 +203,8 @@ bool Rights::log_in(Session& session, std::string_view name, std::string_view pa
 
 bool Rights::is_stranger(const Session& session) const {
   // The password may have been taken away since the client came.
-  return !session.authenticated && (needs_login() || session.user != default_);
+  return !session.authenticated &&
+         (needs_login() || session.user != default_ || !certificate_names(session).empty());
 }
 
 // --- requests ------------------------------------------------------------------------------------
