@@ -1,6 +1,22 @@
 # A cluster of three nodes for Kubernetes. docs/kubernetes.md says how to use it.
 # Generated from docs/chart by scripts/render-chart.
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: quoris
+spec:
+  podSelector:
+    matchLabels: {app: quoris}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {app: quoris}
+    # The single ports are for network plugins that ignore endPort.
+    - ports: [{port: 6379}, {port: 6479}, {port: 8080}, {port: 26379}]
+    - ports: [{port: 1, endPort: 16378}, {port: 16380, endPort: 65535}]
+---
 # One node at a time may be taken away: two of three go on.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -99,6 +115,10 @@ data:
       set_aside quoris.removed
     fi
     echo "$POD_UID" >last-pod || true # a full volume must not prevent the start
+    if [ -n "$MONITORING_PASSWORD" ]; then
+      hash=$(printf %s "$MONITORING_PASSWORD" | sha256sum)
+      exec quoris --user chart-monitoring on "#${hash%% *}" +metrics +status
+    fi
     exec quoris
   stop: |
     #!/bin/bash

@@ -84,9 +84,10 @@ service:
   sessionAffinity: ""
   trafficDistribution: ""
 
-# Admits only the nodes to the cluster port. Each list is a rule's `from`; empty: this namespace.
+# Admits only the nodes to the cluster port. `clusterPort` admits everybody to the other ports, and
+# `true` only these lists. Each is a rule's `from`; empty: this namespace.
 networkPolicy:
-  enabled: false
+  enabled: clusterPort # true, false or clusterPort
   clients: [] # applications and standbys
   httpClients: [] # Prometheus and the console
 
@@ -114,7 +115,9 @@ monitoring:
   enabled: false
   labels: {} # by which Prometheus selects them
   interval: 15s
-  existingSecret: "" # with `username` and `password`; empty: the default user
+  # With `username` and `password`. Empty: the chart generates a user that can only read metrics.
+  # Needed with `users`, and with tools that only render the chart.
+  existingSecret: ""
 
 # The pods that back up, restore and scale down.
 jobs:

@@ -1,5 +1,7 @@
 """What the Helm chart renders. test_chart_installed.py installs it."""
 
+import base64
+import hashlib
 import json
 import os
 import pathlib
@@ -85,6 +87,8 @@ class Rendered(unittest.TestCase):
                 ({"sharding": {"slotsPort": True}}, "sharding.enabled"),
                 ({"tls": {"requireClientCertificates": True}}, "tls.existingSecret"),
                 ({"settings": {"auto-split": True}}, "settings.auto-split"),
+                ({"monitoring": {"enabled": True}, "users": {"existingSecret": "users"}},
+                 "monitoring.existingSecret"),
                 ({"recovery": {"pod": "db-1"}}, "recovery.clusterId"),
                 ({"recovery": {"pod": "db-3", "clusterId": "a" * 40}}, "recovery.pod")):
             with self.subTest(values=values):
@@ -103,7 +107,7 @@ class Rendered(unittest.TestCase):
         (folder / "quoris").write_text('#!/bin/sh\nenv\necho "ARGUMENTS=$*"\n')
         (folder / "quoris").chmod(0o755)
         variables = variables_of(container_of(self.render(**values)["StatefulSet"]),
-                                 fields_of(pod, "uid"))
+                                 fields_of(pod, "uid"), lambda name, key: f"{name}/{key}")
         said = subprocess.check_output(["bash", f"{CHART}/files/start"], text=True, env={
             **variables, "PATH": f"{folder}:{os.environ['PATH']}", "QUORIS_DATA_DIR": folder})
         return dict(line.split("=", 1) for line in said.splitlines())
@@ -113,6 +117,25 @@ class Rendered(unittest.TestCase):
             given = self.start_of(pod, nodes=1)
             self.assertEqual((given.get("QUORIS_BOOTSTRAP_EXPECT"), given.get("QUORIS_SEED")),
                              wanted)
+
+    def test_prometheus_gets_a_user_of_its_own(self):
+        parts = self.render(monitoring={"enabled": True})
+        self.assertEqual(parts["ServiceMonitor"]["spec"]["endpoints"][0]["basicAuth"],
+                         {key: {"name": parts["Secret"]["metadata"]["name"], "key": key}
+                          for key in ("username", "password")})
+        name = base64.b64decode(parts["Secret"]["data"]["username"]).decode()
+        digest = hashlib.sha256(b"db-monitoring/password").hexdigest()
+        self.assertEqual(self.start_of("db-0", monitoring={"enabled": True})["ARGUMENTS"],
+                         f"--user {name} on #{digest} +metrics +status")
+        self.assertNotIn("Secret", self.render(monitoring={"enabled": True, "existingSecret": "a"}))
+
+    def test_the_default_policy_closes_only_the_cluster_port(self):
+        own, *others = self.render()["NetworkPolicy"]["spec"]["ingress"]
+        self.assertEqual(own, {"from": [{"podSelector": {"matchLabels": {"app": "db"}}}]})
+        self.assertFalse([rule for rule in others if "from" in rule])
+        admitted = {port for rule in others for each in rule["ports"]
+                    for port in range(each["port"], each.get("endPort", each["port"]) + 1)}
+        self.assertEqual(set(range(1, 65536)) - admitted, {16379})
 
     def test_consent_reaches_the_recovery_and_the_backup(self):
         parts = self.render(
@@ -170,8 +193,10 @@ class Rendered(unittest.TestCase):
         # With --reuse-values, Helm takes the older chart's defaults.
         reusing = shutil.copytree(CHART, self.folder() / "chart")
         shutil.copy(f"{older}/values.yaml", reusing)
-        for values in ({}, {"backup": {"mode": "continuous"}, "monitoring": {"enabled": True},
+        for values in ({}, {"backup": {"mode": "continuous"},
+                            "monitoring": {"enabled": True, "existingSecret": "prometheus"},
                             "previousNodes": 4, "global": {"storageClass": "other"}}):
+            values["networkPolicy"] = {"enabled": False}  # its default has changed
             before, after = self.objects(values, older), self.objects(values)
             self.assertEqual(self.objects(values, reusing), after)
             for key, part in before.items():

@@ -38,6 +38,10 @@
 {{- with (.Values.jobs).existingSecret }}
 {{ include "quoris.login" . }}
 {{- end }}
+{{- if and .Values.monitoring.enabled (not .Values.monitoring.existingSecret) }}
+- name: MONITORING_PASSWORD
+  valueFrom: {secretKeyRef: {name: {{ $name }}-monitoring, key: password}}
+{{- end }}
 {{- if .Values.sentinel.enabled }}
 - {name: QUORIS_SENTINEL_PORT, value: "26379"}
 - {name: QUORIS_SENTINEL_MASTER_NAME, value: {{ quote .Values.sentinel.masterName }}}

@@ -15,6 +15,11 @@ spec:
     - from:
         - podSelector:
             matchLabels: {app: {{ $name }}}
+    {{- if eq (toString .enabled) "clusterPort" }}
+    # The single ports are for network plugins that ignore endPort.
+    - ports: [{port: 6379}, {port: 6479}, {port: 8080}, {port: 26379}]
+    - ports: [{port: 1, endPort: 16378}, {port: 16380, endPort: 65535}]
+    {{- else }}
     - ports: [{port: 6379}]
       from:
         - podSelector:
@@ -24,5 +29,6 @@ spec:
       from: {{ .clients | default $namespace | toJson }}
     - ports: [{port: 8080}]
       from: {{ .httpClients | default $namespace | toJson }}
+    {{- end }}
 {{- end }}
 {{- end }}
