@@ -47,7 +47,7 @@ quoris_library(topology DIR cluster/topology DEPS base)
 quoris_library(fault DIR cluster/fault DEPS base)
 quoris_library(bus DIR cluster/bus DEPS base resp fault)
 quoris_library(contract DIR cluster/member/contract DEPS base store)
-quoris_library(data DIR cluster/data DEPS base store persistence topology contract)
+quoris_library(data DIR cluster/data DEPS base store persistence rdb topology contract)
 quoris_library(control DIR cluster/control COLD DEPS base resp persistence fault bus raft membership
                                                      topology contract)
 quoris_library(member DIR cluster/member DEPS base store persistence fault bus raft membership topology

@@ -163,7 +163,7 @@ Result<bool> dump_directory(Disk& disk, const std::string& directory, const Line
     for (size_t batch = 0; batch < chunk.batches.size(); ++batch) {
       for (size_t i = 0; i < chunk.batches[batch]; ++i) {
         const store::Mutation& mutation = chunk.mutations[next++];
-        if (!is_time_mark(mutation)) out(mutation_json(chunk.begin, batch, mutation));
+        if (!is_log_mark(mutation)) out(mutation_json(chunk.begin, batch, mutation));
       }
     }
     return ok();

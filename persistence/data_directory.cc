@@ -19,7 +19,8 @@ constexpr auto kOurPrefixes = std::to_array<std::string_view>(
     {"log-", "snapshot-", "raft-", "quoris.", kSpillPrefix, kJournalPrefix});
 
 bool is_leftover(std::string_view name) {
-  if (name == kCopiedName) return true;  // the log goes on from here
+  if (name == kCopiedName) return true;         // the log goes on from here
+  if (name == "quoris.committed") return true;  // release 0.6.0 kept commit positions there
   if (!name.ends_with(kTemporarySuffix)) return false;
   for (const std::string_view prefix : kOurPrefixes) {
     if (name.starts_with(prefix)) return true;
@@ -77,6 +78,11 @@ Status DataDirectory::load(Rng& rng) {
     // The write that replaces the boot id, which is the evidence, also records the loss.
     if (identity_.defers_fsync && !identity_.clean_end && !is_same_boot())
       marked_.has_possible_loss = true;
+    last_end_ = find_last_end();
+    const bool is_trusted =
+        last_end_ == LastEnd::cache_lost && identity_.awaited == Awaited::synced;
+    if (QUORIS_PLANTED("restore: a restart confirms the replicas")) marked_.is_unconfirmed = false;
+    marked_.is_unconfirmed = marked_.is_unconfirmed || is_trusted;
     return ok();
   }
   if (identity.error().code != Errc::not_found) return identity.error();
@@ -84,6 +90,35 @@ Status DataDirectory::load(Rng& rng) {
   identity_ = make_identity(rng);
   marked_ = identity_;
   return write_identity(disk_, path_, identity_);
+}
+
+// The end mark's file is the witness, because it changes with every write. So even a tool that
+// copies only changed files replaces it.
+LastEnd DataDirectory::find_last_end() const {
+  if (!has_served() || identity_.clean_end) return LastEnd::clean;
+  const LastEnd in_place = is_same_boot() ? LastEnd::killed : LastEnd::cache_lost;
+  if (QUORIS_PLANTED("files: a copied log counts as complete")) return in_place;
+  const MarkIdentity& recorded = identity_.end_mark;
+  if (disk_.is_lost(join(path_, kEndMarkName), 0)) {
+    return recorded.file_id != 0 ? LastEnd::copied : in_place;
+  }
+  EndMark mark;
+  if (!mark.open(disk_, path_)) return in_place;
+  // Before format 14 only the mark named its origin.
+  if (recorded.file_id == 0) {
+    return is_same_boot() && mark.names_other_origin() ? LastEnd::copied : in_place;
+  }
+  const bool may_tell = is_same_boot() || !QUORIS_PLANTED("restore: a reboot hides a copy");
+  if (may_tell && mark.identity().file_id != recorded.file_id) return LastEnd::copied;
+  const bool is_remounted = mark.identity().origin != recorded.origin &&
+                            !QUORIS_PLANTED("restore: a remount counts as a kill");
+  return is_remounted ? LastEnd::cache_lost : in_place;
+}
+
+Status DataDirectory::confirm() {
+  Identity marked = marked_;
+  marked.is_unconfirmed = false;
+  return write(std::move(marked));
 }
 
 Status DataDirectory::keep_locked() {

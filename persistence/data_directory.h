@@ -25,6 +25,14 @@
 
 namespace quoris::persistence {
 
+// What has happened to a directory since a node last started in it.
+enum class LastEnd : uint8_t {
+  clean,       // the node has shut down, or there was none
+  killed,      // only the process has ended
+  cache_lost,  // the machine has rebooted, or the file system was mounted again
+  copied,      // the files are copies of those that a running node had
+};
+
 class DataDirectory {
  public:
   // Locks it, tidies up, reads the small files; a new identity is made and kept if there is none.
@@ -50,6 +58,19 @@ class DataDirectory {
   // What was written but not fsynced is still there: the machine has not started anew since the
   // node last did. False if the system doesn't tell.
   [[nodiscard]] bool is_same_boot() const;
+
+  // Only a member's directory shows a copy or a new mount.
+  [[nodiscard]] LastEnd last_end() const { return last_end_; }
+
+  // Returns true from a start after LastEnd::cache_lost under `appendfsync always` until confirm(),
+  // also across restarts. A disk that has gone back in time looks the same.
+  [[nodiscard]] bool is_unconfirmed() const { return marked_.is_unconfirmed; }
+
+  // Records that all replicas have been in sync. Blocks. REQUIRES: mark_running() was called.
+  [[nodiscard]] Status confirm();
+
+  // Sets the end mark's file for the next write of the identity.
+  void use_end_mark(MarkIdentity mark) { marked_.end_mark = mark; }
 
   // A node has served from it before. True as well if nobody can tell.
   [[nodiscard]] bool has_served() const;
@@ -92,6 +113,7 @@ class DataDirectory {
 
   [[nodiscard]] Status load(Rng& rng);
   [[nodiscard]] Status remove_leftovers();
+  [[nodiscard]] LastEnd find_last_end() const;
   [[nodiscard]] Status mark(std::optional<LogPosition> clean_end, LogPosition durable_end,
                             Awaited awaited);
   [[nodiscard]] Status write(Identity identity);
@@ -103,6 +125,7 @@ class DataDirectory {
   Identity marked_;  // as it stands in the file
   Manifest manifest_;
   store::Version ceiling_ = store::kNoVersion;
+  LastEnd last_end_ = LastEnd::clean;
   bool is_new_ = false;
 };
 

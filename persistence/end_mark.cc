@@ -15,12 +15,18 @@ Status EndMark::open(Disk& disk, const std::string& directory) {
   return ok();
 }
 
+MarkIdentity EndMark::identity() const {
+  if (words_ == nullptr) return {};
+  return {.file_id = words_->file_id(), .origin = words_->origin()};
+}
+
+bool EndMark::names_other_origin() const {
+  return words_ != nullptr && words_->load(kOrigin) != 0 &&
+         words_->load(kOrigin) != words_->origin();
+}
+
 LogTail EndMark::compare(LogRange run) const {
   if (words_ == nullptr || words_->load(kOrigin) == 0) return LogTail::unknown;
-  if (words_->load(kOrigin) != words_->origin() &&
-      !QUORIS_PLANTED("files: a copied log counts as complete")) {
-    return LogTail::copied;
-  }
   if (words_->load(kBegin) != raw(run.begin)) return LogTail::unknown;
   if (QUORIS_PLANTED("files: a shortened log counts as complete")) return LogTail::complete;
   return is_beyond(run) ? LogTail::shortened : LogTail::complete;

@@ -2,7 +2,8 @@
 //
 // The log can't tell a write that a kill has torn, which nobody has acknowledged, from a file that
 // has lost its end. The mark can, because it is set before a write is acknowledged. It is never
-// fsynced, so after a reboot it can't show that the log is complete.
+// fsynced, so after a reboot it can't show that the log is complete. Under `appendfsync always` it
+// covers only fsynced writes, so a power cut never leaves it beyond a healthy log.
 //
 // The file holds three 64-bit numbers: its own origin, the log's end at the start of the run,
 // and the written end. The second one exposes a later run of a release that keeps no mark.
@@ -24,7 +25,13 @@ enum class LogTail : uint8_t {
   unknown,    // that run has left no mark
   complete,   // the log has all that the run acknowledged
   shortened,  // the log ends before the mark
-  copied,     // the directory is a copy or was mounted again, so both may be outdated
+  copied,     // the directory is a copy, so both may be outdated
+};
+
+// Tells the mark's file from a copy, and one mount from the next. Zeros mean that it is unknown.
+struct MarkIdentity {
+  uint64_t file_id = 0;
+  uint64_t origin = 0;
 };
 
 class EndMark {
@@ -32,8 +39,13 @@ class EndMark {
   // Maps the file, and creates it if necessary. After an error no mark is kept.
   [[nodiscard]] Status open(Disk& disk, const std::string& directory);
 
-  // `run` reaches from the log's end at the last start to its recovered end. REQUIRES: the machine
-  // has not rebooted since that start.
+  [[nodiscard]] MarkIdentity identity() const;
+
+  // Returns true if the file itself names another origin than the present one.
+  [[nodiscard]] bool names_other_origin() const;
+
+  // `run` reaches from the log's end at the last start to its recovered end. REQUIRES: only the
+  // process has ended since that start.
   [[nodiscard]] LogTail compare(LogRange run) const;
 
   // Returns true if that run has written more than was recovered. Valid after a reboot too.

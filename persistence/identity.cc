@@ -22,6 +22,9 @@ constexpr std::string_view kDurableEnd = "durable-end";
 constexpr std::string_view kAwaited = "replies-waited-for";
 constexpr std::string_view kDefersFsync = "defers-fsync";
 constexpr std::string_view kPossibleLoss = "possible-loss";
+constexpr std::string_view kEndMarkFile = "end-mark-file";
+constexpr std::string_view kEndMarkOrigin = "end-mark-origin";
+constexpr std::string_view kUnconfirmed = "unconfirmed";
 
 constexpr std::string_view kCeilingKind = "ceiling";
 constexpr std::string_view kCeiling = "version";
@@ -72,6 +75,11 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   if (record->get(kAwaited, awaited) && awaited <= raw(Awaited::starting)) {
     identity.awaited = static_cast<Awaited>(awaited);
   }
+  MarkIdentity mark;
+  if (record->get(kEndMarkFile, mark.file_id) && record->get(kEndMarkOrigin, mark.origin)) {
+    identity.end_mark = mark;
+  }
+  identity.is_unconfirmed = record->find(kUnconfirmed) != nullptr;
   return identity;
 }
 
@@ -91,6 +99,11 @@ Status write_identity(Disk& disk, const std::string& directory, const Identity& 
   if (identity.clean_end) record.add(kCleanEnd, raw(*identity.clean_end));
   if (raw(identity.durable_end) > 0) record.add(kDurableEnd, raw(identity.durable_end));
   if (identity.awaited != Awaited::nothing) record.add(kAwaited, uint64_t{raw(identity.awaited)});
+  if (identity.end_mark.file_id != 0) {
+    record.add(kEndMarkFile, identity.end_mark.file_id);
+    record.add(kEndMarkOrigin, identity.end_mark.origin);
+  }
+  if (identity.is_unconfirmed) record.add(kUnconfirmed, uint64_t{1});
   return replace_record(disk, directory, kIdentityName, kIdentityKind, record);
 }
 

@@ -12,6 +12,7 @@
 #include "base/disk.h"
 #include "base/env.h"
 #include "base/hash.h"
+#include "persistence/end_mark.h"
 #include "persistence/log_position.h"
 #include "store/data_format.h"
 #include "store/version.h"
@@ -23,8 +24,8 @@ inline constexpr std::string_view kCeilingName = "quoris.ceiling";
 // Of a node that runs alone, as FUNCTION DUMP has them.
 inline constexpr std::string_view kFunctionsName = "quoris.functions";
 
-// What replies to writes have waited for since the node started, at the least. Known of nodes whose
-// cluster keeps its data together. Ordinals are persisted: append only.
+// How durable all acknowledged writes are, at the least. Known of nodes whose cluster keeps its
+// data together. Ordinals are persisted: append only.
 enum class Awaited : uint8_t {
   nothing = 0,  // some changes may not be in the log at all
   written = 1,  // a killed process loses nothing, a power cut may take the log's end
@@ -52,6 +53,9 @@ struct Identity {
   // their fsync. The second is set from a power cut in that state until an operator knows of it.
   bool defers_fsync = false;
   bool has_possible_loss = false;
+  MarkIdentity end_mark{};             // of the file that the last start has used
+  // A disk that was trusted has lost its cache, and some replica has not been in sync since.
+  bool is_unconfirmed = false;
 
   // What it knows of how far the log is durable.
   [[nodiscard]] LogPosition synced() const {

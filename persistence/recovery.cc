@@ -193,7 +193,7 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
   for (const size_t size : chunk.batches) {
     const std::span<const store::Mutation> batch = chunk.mutations.subspan(i, size);
     if (options_.on_batch) options_.on_batch(batch);
-    if (size == 1 && is_time_mark(batch.front())) {
+    if (size == 1 && is_log_mark(batch.front())) {
       ++i;
       continue;
     }

@@ -13,11 +13,19 @@ namespace {
 
 constexpr std::string_view kMarkPrefix = "clock ";
 
+bool is_mark_with(std::string_view prefix, const store::Mutation& mutation) {
+  return mutation.version == store::kNoVersion && mutation.kind == store::MutationKind::remove &&
+         mutation.key.starts_with(prefix);
+}
+
 }  // namespace
 
-bool is_time_mark(const store::Mutation& mutation) {
-  return mutation.version == store::kNoVersion && mutation.kind == store::MutationKind::remove &&
-         mutation.key.starts_with(kMarkPrefix);
+bool is_commit_record(const store::Mutation& mutation) {
+  return is_mark_with(kCommitRecordPrefix, mutation);
+}
+
+bool is_log_mark(const store::Mutation& mutation) {
+  return is_mark_with(kMarkPrefix, mutation) || is_commit_record(mutation);
 }
 
 store::Version newest_version(std::span<const store::Mutation> batch) {
@@ -46,10 +54,11 @@ std::optional<store::Mutation> TimeMarker::next(int64_t clock_ms, store::Version
 }
 
 bool LogClock::on_batch(std::span<const store::Mutation> batch) {
-  if (batch.size() != 1 || !is_time_mark(batch.front())) {
+  if (batch.size() != 1 || !is_log_mark(batch.front())) {
     if (marked_ms_ && store::version_ms(newest_version(batch)) > until_ms_) marked_ms_.reset();
     return true;
   }
+  if (is_commit_record(batch.front())) return false;
   const std::string_view text = batch.front().key.substr(kMarkPrefix.size());
   const size_t space = text.find(' ');
   marked_ms_ = parse_int64(text.substr(0, space));

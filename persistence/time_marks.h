@@ -7,6 +7,9 @@
 // A mark is a batch with one `remove` of version 0, so every release replays it without effect. Its
 // key is "clock <ms> <lead>", where `lead` is how far versions were ahead. A mark applies until the
 // next mark, or until a batch with a version beyond its lead. So "clock 0 0" ends the period.
+//
+// A member's commit record has the same form. Its key is "commit " and the encoded positions
+// (cluster/data/replica/commit_guard.h).
 // Pure.
 #pragma once
 
@@ -14,6 +17,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "store/mutation.h"
 
@@ -23,7 +27,12 @@ namespace quoris::persistence {
 // makes times more exact, but makes healthy nodes log marks.
 inline constexpr int64_t kClusterLeadMs = 25;
 
-[[nodiscard]] bool is_time_mark(const store::Mutation& mutation);
+inline constexpr std::string_view kCommitRecordPrefix = "commit ";
+
+[[nodiscard]] bool is_commit_record(const store::Mutation& mutation);
+
+// Returns true for a time mark or a commit record, neither of which changes data.
+[[nodiscard]] bool is_log_mark(const store::Mutation& mutation);
 
 [[nodiscard]] store::Version newest_version(std::span<const store::Mutation> batch);
 

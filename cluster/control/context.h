@@ -31,6 +31,7 @@ struct Self {
   std::string host{};    // where others reach this node; empty: not known yet
   // The directory has started so often without its cluster that its tokens can't expose a copy.
   bool has_outrun_tokens = false;
+  bool is_unconfirmed = false;  // as StartConfig says
 
   // Without any secret or an opt-out, the node connects only over loopback.
   [[nodiscard]] bool lacks_secret() const { return file.secret.empty() && !alternate_secret; }

@@ -56,7 +56,8 @@ struct StartConfig {
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
   uint64_t token = 0;         // unique to this start (topology/starts.h)
   StartMode mode{};
-  bool is_doubtful = false;  // see is_doubtful_directory()
+  bool is_doubtful = false;     // see is_doubtful_directory()
+  bool is_unconfirmed = false;  // see DataDirectory::is_unconfirmed()
 };
 
 }  // namespace quoris::control

@@ -18,6 +18,7 @@
 #include "cluster/data/coordinator/answer_queue.h"
 #include "cluster/data/primary/loss_recorder.h"
 #include "cluster/data/primary/read_rounds.h"
+#include "cluster/data/replica/discarded_writes.h"
 #include "cluster/data/replica/incoming_memory.h"
 #include "cluster/data/replica/log_progress.h"
 #include "cluster/data/replica/recent_changes.h"
@@ -299,6 +300,8 @@ class Context {
 
   [[nodiscard]] const StagingArea& staging() const { return staging_; }
 
+  [[nodiscard]] DiscardedWrites& discarded_writes() { return discarded_writes_; }
+
   [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
 
   [[nodiscard]] const Mailbox& mailbox() const { return mailbox_; }
@@ -342,6 +345,7 @@ class Context {
   Backlog backlog_;
   ResyncScheduler scheduler_;
   StagingArea staging_{parts_};
+  DiscardedWrites discarded_writes_{parts_, replica_store_.layout(), staging_};
   Mailbox mailbox_;
   HeldChanges held_changes_;
   PartitionSet touched_;

@@ -110,6 +110,7 @@ void Partition::fork_from(const Partition& parent) {
 }
 
 void Partition::begin(Leadership* last) {
+  if (!is_replica()) replica_.confirm();
   if (is_primary_) {
     leadership_ =
         std::make_unique<Leadership>(context_, index_, replica_, entry_, predecessors_until_us());

@@ -85,6 +85,15 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
   context_.staging().retire_all_except(installation_files);
 }
 
+void Replicator::mark_unconfirmed() {
+  for (const auto& partition : partitions_) partition->replica().mark_unconfirmed();
+}
+
+bool Replicator::has_unconfirmed_replicas() const {
+  return std::ranges::any_of(partitions_,
+                             [](const auto& one) { return one->replica().is_unconfirmed(); });
+}
+
 void Replicator::set_memory_limits(const member::MemoryLimits& limits) {
   context_.backlog().set_limit(limits.backlog);
   context_.set_buffer_limit(limits.peer_buffer);
@@ -115,6 +124,7 @@ void Replicator::log_replica_states() {
   hint_delivery_.tombstones().keep_all(context_.parts().outbox,
                                        context_.parts().store.versions().last());
   replica_store.end();
+  commit_guard_.log_all();
 }
 
 // --- clients ------------------------------------------------------------------------------------
@@ -204,7 +214,6 @@ void Replicator::open() {
   context_.refresh_lease();
   if (context_.is_open()) return;
   context_.open();
-  commit_guard_.open();
   for (uint16_t i = 0; i < count(); ++i) {
     partitions_[i]->open();
     context_.touched().add(PartitionIndex{i});
@@ -526,6 +535,7 @@ void Replicator::tick() {
                                       return one->replica().may_shrink();
                                     }));
   commit_guard_.tick();
+  context_.discarded_writes().tick();
   context_.peers().tick();
   context_.losses().tick();
   hint_delivery_.tick();

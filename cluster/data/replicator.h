@@ -51,9 +51,14 @@ class Replicator final : public store::BatchListener {
   // node had replicas whose states are now unknown.
   void restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
                bool is_forgotten);
+  // See Replica::mark_unconfirmed(). Call it after restore().
+  void mark_unconfirmed();
+  [[nodiscard]] bool has_unconfirmed_replicas() const;
   // Logs the state of every replica again, so that recovery can start at this point of the log.
   // REQUIRES: no batch of the outbox is open.
   void log_replica_states();
+
+  [[nodiscard]] CommitGuard& commit_guard() { return commit_guard_; }
 
   // --- the cluster ------------------------------------------------------------------------------
   // Applies the map, unless it needs a fork that has to wait. The caller then offers it again.

@@ -27,13 +27,12 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
                                         BootNumber boot) {
   const persistence::Identity& identity = directory.identity();
   const bool is_first_life = topology::start_count(boot) <= 1 || !directory.has_served();
-  const bool is_clean = identity.clean_end.has_value();
   const bool was_unlogged = directory.was_unlogged();
   // Whole epochs may be missing if the last process ran without a log, or crashed during its start
   // before it could record such a gap.
   const bool may_lack_epochs = was_unlogged || identity.awaited == Awaited::starting;
-  const bool lost_power =
-      !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
+  const bool lost_power = directory.last_end() == persistence::LastEnd::cache_lost &&
+                          identity.awaited != Awaited::synced;
   // Without an end mark, a torn write looks the same as a file that has lost its end.
   const bool is_unmarked = report.tail == persistence::LogTail::unknown ||
                            QUORIS_PLANTED("files: a torn write counts as a loss");
@@ -41,6 +40,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
       is_unmarked ? report.log.torn_bytes > 0 : report.tail != persistence::LogTail::complete;
 
   RecoveredReplicas found{.replica_states = state_scanner_.replica_states(),
+                          .committed = state_scanner_.committed(),
                           .tombstones = std::move(tombstones_)};
   if (is_first_life) return found;
   // Repairing a log may drop changes anywhere, so the replicas' positions are no longer valid.

@@ -19,6 +19,7 @@ namespace quoris::member {
 // The result of recovery, which is passed to data::Replicator::restore().
 struct RecoveredReplicas {
   std::vector<data::ReplicaState> replica_states;
+  std::vector<data::Position> committed = {};
   bool is_truncated = false;  // the end of the log may be lost
   bool is_forgotten = false;  // the node had data, but its state is unknown
   bool was_unlogged = false;  // the node applied changes without logging them

@@ -215,6 +215,8 @@ void Replication::start(RecoveredReplicas found, const persistence::DataDirector
   message_order_ = std::make_unique<MessageOrder>(parts_.member.number(), parts_.member.boot());
   parts_.outbox.add_listener(*this);
   replicator_->restore(found.replica_states, found.is_truncated, found.is_forgotten);
+  replicator_->commit_guard().restore(found.committed);
+  if (directory != nullptr && directory->is_unconfirmed()) replicator_->mark_unconfirmed();
   if (found.tombstones) {
     const bool is_doubtful = found.was_unlogged || found.is_forgotten;
     replicator_->hint_delivery().restore(std::move(*found.tombstones), is_doubtful);
@@ -226,6 +228,14 @@ void Replication::start(RecoveredReplicas found, const persistence::DataDirector
 }
 
 void Replication::log_replica_states() { replicator_->log_replica_states(); }
+
+bool Replication::has_unconfirmed_replicas() const {
+  return replicator_->has_unconfirmed_replicas();
+}
+
+std::string Replication::take_commit_record(bool is_turn_logged) {
+  return replicator_->commit_guard().take_record(is_turn_logged);
+}
 
 // --- frequent queries ----------------------------------------------------------------------------
 

@@ -114,6 +114,11 @@ class Replication final : public DataPath, public store::BatchListener {
   // Logs all replica states again, so that a recovery that starts at this point finds them.
   // REQUIRES: has_begun(), no batch of the outbox is open.
   void log_replica_states();
+  // Returns the key of the commit record (persistence/time_marks.h) that must end this turn, or an
+  // empty string. `is_turn_logged` says that the turn logs other batches. REQUIRES: has_begun().
+  [[nodiscard]] std::string take_commit_record(bool is_turn_logged);
+  // See persistence::DataDirectory::is_unconfirmed(). REQUIRES: has_begun().
+  [[nodiscard]] bool has_unconfirmed_replicas() const;
 
   // Returns the keys that the node held before it joined, which still have to be sent to primaries.
   [[nodiscard]] StandaloneKeys& standalone_keys() { return standalone_keys_; }

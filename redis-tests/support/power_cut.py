@@ -78,8 +78,10 @@ class PowerCut:
                     else self._record("live", inode))
             contents[name], text = left_of(read(self._record("synced", inode)), read(path), draw)
             lost += [f"{name}: {text}"] if text else []
+        # A file that survives keeps its inode. Otherwise a node would take it for a copy.
         for name in names:
-            os.remove(os.path.join(directory, name))
+            if now[name] != kept.get(name):
+                os.remove(os.path.join(directory, name))
         for name, content in contents.items():
             with open(os.path.join(directory, name), "wb") as file:
                 file.write(content)

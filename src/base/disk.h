@@ -82,6 +82,8 @@ class MappedWords {
   virtual void store(size_t index, uint64_t value) = 0;
   // Differs for a copy of the file, and after its file system was mounted again, if that shows.
   [[nodiscard]] virtual uint64_t origin() const = 0;
+  // Differs for a copy of the file. Unlike origin(), it survives a reboot and a change of device.
+  [[nodiscard]] virtual uint64_t file_id() const = 0;
 
  protected:
   MappedWords() = default;

@@ -31,8 +31,8 @@ struct sigaction earlier_bus_action = {};
 
 class FileWords final : public MappedWords {
  public:
-  FileWords(std::string path, void* page, size_t bytes, uint64_t origin)
-      : path_(std::move(path)), page_(page), bytes_(bytes), origin_(origin) {}
+  FileWords(std::string path, void* page, size_t bytes, uint64_t origin, uint64_t file_id)
+      : path_(std::move(path)), page_(page), bytes_(bytes), origin_(origin), file_id_(file_id) {}
 
   ~FileWords() override { munmap(page_, bytes_); }
 
@@ -51,6 +51,8 @@ class FileWords final : public MappedWords {
 
   [[nodiscard]] uint64_t origin() const override { return origin_; }
 
+  [[nodiscard]] uint64_t file_id() const override { return file_id_; }
+
   // Replaces the page with plain memory, in which the failed access succeeds. Async-signal-safe.
   [[nodiscard]] bool detach() const {
     const int error = errno;
@@ -66,6 +68,7 @@ class FileWords final : public MappedWords {
   void* page_;
   size_t bytes_;
   uint64_t origin_;
+  uint64_t file_id_;
 };
 
 void on_bus_error(int signal, siginfo_t* info, void* context) {
@@ -137,7 +140,9 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
   const uint64_t origin =
       mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev)) ^
       birth_number(file.get());
-  return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, bytes, origin));
+  const uint64_t file_id = mix_bits(state.st_ino) ^ birth_number(file.get());
+  return std::unique_ptr<MappedWords>(
+      std::make_unique<FileWords>(path, page, bytes, origin, file_id));
 }
 
 }  // namespace quoris::net

@@ -340,7 +340,8 @@ Status ClusterEdge::open_member() {
   member::StartConfig config = start_config();
   context_.rng.secret_bytes(std::as_writable_bytes(std::span(&config.token, 1)));
   config.mode = context_.mode;
-  config.is_doubtful = control::is_doubtful_directory(*disk_, context_.directory);
+  config.is_doubtful = control::is_doubtful_directory(context_.directory);
+  config.is_unconfirmed = context_.directory.is_unconfirmed();
   auto member = member::Member::open(parts, control::Options(), config);
   if (!member) return member.error();
   member_ = std::move(member).value();

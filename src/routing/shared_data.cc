@@ -143,6 +143,8 @@ uint64_t SharedData::synced() const {
   return is_wanted ? raw(log->synced()) : std::numeric_limits<uint64_t>::max();
 }
 
+bool SharedData::has_log() const { return runtime_.values().appendonly; }
+
 uint64_t SharedData::room() const {
   if (!storage_.durability().space().may_follow()) return 0;
   const persistence::AppendLog* log = storage_.durability().log();

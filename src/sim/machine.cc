@@ -189,8 +189,8 @@ Status Machine::open_member(Life& life) {
   member::StartConfig config = start_config(life.settings);
   config.token = (uint64_t{options_.index} << 32U) + lives_;
   config.mode = life.mode;
-  config.is_doubtful =
-      world_.shares_data() && control::is_doubtful_directory(disk_, *life.directory);
+  config.is_doubtful = world_.shares_data() && control::is_doubtful_directory(*life.directory);
+  config.is_unconfirmed = life.directory->is_unconfirmed();
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),

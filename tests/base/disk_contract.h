@@ -179,6 +179,8 @@ inline void check_mapped_words(const DiskBench& bench) {
   const auto copy = bench.disk.map_words(bench.path("b")).value();
   CHECK(copy->load(2) == 42);
   CHECK(copy->origin() != words->origin());
+  CHECK(copy->file_id() != words->file_id());
+  CHECK(bench.disk.map_words(bench.path("a")).value()->file_id() == words->file_id());
   // A store into a truncated file must not end the process.
   REQUIRE(bench.disk.open(bench.path("a"), Disk::Open::write).value()->truncate(0));
   words->store(2, 43);

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "persistence/commit_marks.h"
+#include "persistence/commit_mark.h"
 #include "persistence/paths.h"
 #include "routing/shared_data.h"
 #include "tests/fails_with.h"

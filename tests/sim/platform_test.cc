@@ -41,6 +41,13 @@ TEST_CASE("platform: a volume is restored beside random faults", "[sim]") {
   CHECK(check_passes(options).faults[raw(FaultKind::partition)] > 0);
 }
 
+TEST_CASE("platform: a blackout with a dead machine or a short log loses nothing", "[sim]") {
+  const SimOptions options =
+      options_of({"--search", "--scenario", "platform-blackout", "--nodes", "3", "--partitions",
+                  "4", "--time", "40s", "--faults", "none", "--appendfsync", "always"});
+  check_passes(options);
+}
+
 TEST_CASE("platform: an operator interferes with replacements", "[sim]") {
   check_passes(one_round("replace", "4", "3", "operator"));
 }

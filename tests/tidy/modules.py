@@ -40,7 +40,7 @@ MODULES = {
     "topology": ("cluster/topology", ["base"]),
     "cluster": ("cluster", ["base", "resp", "store", "persistence"]),
     "contract": ("cluster/member/contract", ["base", "store"]),
-    "data": ("cluster/data", ["base", "store", "persistence", "topology", "contract"]),
+    "data": ("cluster/data", ["base", "store", "persistence", "rdb", "topology", "contract"]),
     "raft": ("cluster/raft", ["base", "persistence"]),
     "fault": ("cluster/fault", ["base"]),
     "bus": ("cluster/bus", ["base", "resp", "fault"]),

@@ -149,6 +149,7 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
                            raw(self.file.boot) >= raw(own->boot) + bus::kStartTokensMax &&
                            !QUORIS_PLANTED("restore: many starts hide a copy");
   self.file.doubtful_boot = last_doubtful_boot(self.file, own, config);
+  self.is_unconfirmed = config.is_unconfirmed;
   self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
   // The other members may not know a new secret.
   const bool is_alone = stored.map.is_founded() && known_map.members.size() <= 1;

@@ -4,7 +4,6 @@
 
 #include "base/planted.h"
 #include "cluster/control/bootstrap/departure_marker.h"
-#include "persistence/end_mark.h"
 #include "persistence/paths.h"
 
 namespace quoris::control {
@@ -27,13 +26,11 @@ bool marks_earlier_start(Disk& disk, const std::string& path, const NodeFile& fi
 
 }  // namespace
 
-bool is_doubtful_directory(Disk& disk, const persistence::DataDirectory& directory) {
-  const persistence::Identity& last_run = directory.identity();
-  if (!directory.has_served() || last_run.clean_end) return false;
-  if (!directory.is_same_boot()) return last_run.awaited != persistence::Awaited::synced;
-  if (disk.is_lost(persistence::join(directory.path(), persistence::kEndMarkName), 1)) return false;
-  persistence::EndMark mark;
-  return mark.open(disk, directory.path()) && mark.compare({}) == persistence::LogTail::copied;
+bool is_doubtful_directory(const persistence::DataDirectory& directory) {
+  using persistence::LastEnd;
+  return directory.last_end() == LastEnd::copied ||
+         (directory.last_end() == LastEnd::cache_lost &&
+          directory.identity().awaited != persistence::Awaited::synced);
 }
 
 void mark_quarantine(const Context& context, StartMode::Kind kind) {

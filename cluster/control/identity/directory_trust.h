@@ -7,9 +7,9 @@
 
 namespace quoris::control {
 
-// Returns true if the last run ended in a way that a disk snapshot imitates: a power cut that may
-// have lost acknowledged writes, or a kill after which the files were copied.
-[[nodiscard]] bool is_doubtful_directory(Disk& disk, const persistence::DataDirectory& directory);
+// Returns true if the last run ended in a way that a disk snapshot imitates: a power cut or a
+// remount that may have lost acknowledged writes, or a crash after which the files were copied.
+[[nodiscard]] bool is_doubtful_directory(const persistence::DataDirectory& directory);
 
 // Makes the quarantine of an outdated or diverged directory outlast the process. Logs a failure.
 void mark_quarantine(const Context& context, StartMode::Kind kind);

@@ -10,21 +10,21 @@ namespace quoris::control {
 void RaftHistory::open(const Context& context, raft::Raft& raft) {
   const Self& self = context.self;
   const Status opened =
-      marks_.open(context.env.disk, persistence::join(self.directory, persistence::kRaftCommitName),
-                  1, self.file.cluster_id);
+      mark_.open(context.env.disk, persistence::join(self.directory, persistence::kRaftCommitName),
+                 self.file.cluster_id);
   if (!opened) {
     context.log.write(LogLevel::warning,
                       "raft: cannot keep a mark of the commit index: {}. Check the disk",
                       opened.error().message);
   }
-  const persistence::CommitMarks::Mark last = marks_.load(0);
-  raft.recall_committed({.index = LogIndex{last.index}, .term = Term{last.epoch}});
+  const persistence::CommitMark::Entry last = mark_.load();
+  raft.recall_committed({.index = LogIndex{last.index}, .term = Term{last.term}});
 }
 
 void RaftHistory::mark(const raft::Raft& raft) {
   if (QUORIS_PLANTED("restore: the commit index is stored late")) return;
   const raft::LogBase entry = raft.committed_entry();
-  marks_.store(0, {.epoch = raw(entry.term), .index = raw(entry.index)});
+  mark_.store({.term = raw(entry.term), .index = raw(entry.index)});
 }
 
 std::optional<StartMode> RaftHistory::check(const raft::Raft& raft) {

@@ -9,7 +9,7 @@
 #include "cluster/control/context.h"
 #include "cluster/control/start_config.h"
 #include "cluster/raft/raft.h"
-#include "persistence/commit_marks.h"
+#include "persistence/commit_mark.h"
 
 namespace quoris::control {
 
@@ -24,7 +24,7 @@ class RaftHistory {
   [[nodiscard]] static std::optional<StartMode> check(const raft::Raft& raft);
 
  private:
-  persistence::CommitMarks marks_;
+  persistence::CommitMark mark_;
 };
 
 }  // namespace quoris::control

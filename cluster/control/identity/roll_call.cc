@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/planted.h"
 #include "cluster/bus/bus.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/node_numbers.h"
 
@@ -114,21 +115,28 @@ bool RollCall::is_missing(NodeNumber voter) const {
   return known == voters_.end() || !known->second.committed;
 }
 
-void RollCall::end_wait_if_due(const raft::Raft& raft) {
+uint64_t RollCall::wait_us() const {
   const Self& self = context_.self;
-  const bool is_doubtful = (raw(self.file.doubtful_boot) != 0 || self.has_outrun_tokens) &&
-                           !QUORIS_PLANTED("restore: a doubtful node votes after a second");
+  if ((raw(self.file.doubtful_boot) != 0 || self.has_outrun_tokens) &&
+      !QUORIS_PLANTED("restore: a doubtful node votes after a second")) {
+    return kDoubtfulRollCallUs;
+  }
+  const bool is_unconfirmed =
+      self.is_unconfirmed && !QUORIS_PLANTED("restore: an unconfirmed node votes after a second");
+  return is_unconfirmed ? member::kUnconfirmedWaitUs : kRollCallUs;
+}
+
+void RollCall::end_wait_if_due(const raft::Raft& raft) {
   const std::vector<NodeNumber>& voters = raft.configuration().voters;
   const auto missing =
       std::ranges::find_if(voters, [this](NodeNumber one) { return is_missing(one); });
-  if (missing == voters.end() ||
-      elapsed_us() >= (is_doubtful ? kDoubtfulRollCallUs : kRollCallUs)) {
+  if (missing == voters.end() || elapsed_us() >= wait_us()) {
     state_ = State::voting;
-  } else if (is_doubtful && elapsed_us() >= kRollCallUs && !std::exchange(has_logged_, true)) {
+  } else if (elapsed_us() >= kRollCallUs && !std::exchange(has_logged_, true)) {
     context_.log.write(LogLevel::notice,
                        "cluster: this node has lost power or was restored, so it waits up to {} s "
                        "for node {} before it votes",
-                       kDoubtfulRollCallUs / kUsPerSecond, raw(*missing));
+                       wait_us() / kUsPerSecond, raw(*missing));
   }
 }
 

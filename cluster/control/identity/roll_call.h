@@ -43,6 +43,7 @@ class RollCall {
   };
 
   [[nodiscard]] uint64_t elapsed_us() const;
+  [[nodiscard]] uint64_t wait_us() const;
   [[nodiscard]] bool is_missing(NodeNumber voter) const;
   [[nodiscard]] raft::LogBase vote_floor() const;
   [[nodiscard]] uint64_t term_step(Term term) const;

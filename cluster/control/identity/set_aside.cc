@@ -9,7 +9,7 @@
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/topology/room_report.h"
-#include "persistence/commit_marks.h"
+#include "persistence/commit_mark.h"
 #include "persistence/end_mark.h"
 #include "persistence/journal_files.h"
 #include "persistence/paths.h"
@@ -24,7 +24,7 @@ bool is_member_state(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
        persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName,
-       persistence::kRaftCommitName, persistence::kPartitionCommitsName});
+       persistence::kRaftCommitName});
   return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
          name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix) ||
          name == departure_marker_name(DepartureMarker::outdated);

@@ -83,6 +83,9 @@ Takeover::Choice Takeover::choose(bool with_truncated, bool with_own) const {
                         (choice.best != NodeNumber{0} && state->claim <= choice.position) ||
                         QUORIS_PLANTED("data: a shortened copy counts in a takeover");
     ++(counts ? choice.counted : choice.lacking);
+    const uint64_t flags = counts ? flags_of(node) : 0;
+    if ((flags & PositionReport::kIsUnconfirmed) != 0) ++choice.unconfirmed;
+    if ((flags & PositionReport::kAwaitsPeers) != 0) ++choice.awaiting;
     const bool is_blank =
         state->completeness == Completeness::partial && state->claim == Position();
     ++(counts || is_blank ? choice.sure : choice.damaged);
@@ -99,7 +102,7 @@ void Takeover::decide() {
                             ? majority
                             : entry_.replicas.size();
   if (choice.best != NodeNumber{0} && choice.counted >= majority) {
-    if (awaits_restarted()) return;
+    if (awaits_intact(choice) || awaits_restarted()) return;
     if (choice.best == context_.self() && !has_results(choice.best))
       return take_with_results(choice);
     take(choice);
@@ -113,6 +116,20 @@ bool Takeover::has_results(NodeNumber node) const {
   const auto report = position_reports_.find(node);
   return report != position_reports_.end() && report->second.has_results() &&
          failed_fetches_ < kResultsFetchesMax;
+}
+
+// REQUIRES: the node is this one, or has reported.
+uint64_t Takeover::flags_of(NodeNumber node) const {
+  return node == context_.self() ? replica_.trust_flags() : position_reports_.at(node).request;
+}
+
+// Returns true while a missing replica, even one that is down, may have writes that an unconfirmed
+// one has lost. A replica ends the wait with its next report, which a stalled disk may delay.
+bool Takeover::awaits_intact(const Choice& choice) const {
+  const size_t replicas = entry_.replicas.size();
+  return choice.answered < replicas && choice.counted - choice.awaiting <= replicas / 2 &&
+         context_.now_us() < began_us_ + member::kUnconfirmedWaitUs &&
+         !QUORIS_PLANTED("restore: an unconfirmed replica decides a takeover at once");
 }
 
 // Prefers a replica with a result table, if that is safe, to this node's, which has no table.
@@ -132,7 +149,11 @@ bool Takeover::may_discard_own(const Choice& others) const {
   const ReplicaState& own = replica_.state();
   const bool has_answered_alone =
       own.claim != Position() && !QUORIS_PLANTED("data: a restart discards writes at ONE");
-  return others.counted > entry_.replicas.size() / 2 && !has_answered_alone &&
+  const size_t unconfirmed =
+      QUORIS_PLANTED("restore: a primary discards changes for an unconfirmed replica")
+          ? 0
+          : others.unconfirmed;
+  return others.counted - unconfirmed > entry_.replicas.size() / 2 && !has_answered_alone &&
          others.position.synced == own.position.synced;
 }
 

@@ -2,7 +2,8 @@
 //
 // It collects the positions of a majority. The highest one wins; if another node has it, that node
 // first resyncs this one. A replica that may have lost acknowledged writes counts only if a
-// complete one covers them.
+// complete one covers them. A majority that needs an unconfirmed replica waits for all the others
+// until that replica's deadline.
 //
 // A primary that has restarted has no result table. It prefers a replica with one, even if it must
 // discard changes of its own for that, but only changes that no client was told of.
@@ -61,7 +62,9 @@ class Takeover {
   struct Choice {
     NodeNumber best{0};
     Position position;
-    size_t counted = 0;  // replicas that count towards the majority
+    size_t counted = 0;      // replicas that count towards the majority
+    size_t unconfirmed = 0;  // those of them that have not been in sync since a power cut
+    size_t awaiting = 0;     // those unconfirmed ones whose deadline has not passed
     size_t answered = 0;
     size_t lacking = 0;
     size_t removed = 0;  // replicas that did not answer and were removed without FORCE
@@ -71,6 +74,8 @@ class Takeover {
 
   [[nodiscard]] Choice choose(bool with_truncated, bool with_own = true) const;
   [[nodiscard]] bool has_results(NodeNumber node) const;
+  [[nodiscard]] uint64_t flags_of(NodeNumber node) const;
+  [[nodiscard]] bool awaits_intact(const Choice& choice) const;
   [[nodiscard]] bool may_discard_own(const Choice& others) const;
   [[nodiscard]] bool has_any_results() const;
   [[nodiscard]] bool awaits_restarted();

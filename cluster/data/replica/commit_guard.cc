@@ -5,18 +5,24 @@
 #include <algorithm>
 #include <map>
 
+#include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/partition.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/losses.h"
-#include "persistence/paths.h"
+#include "persistence/time_marks.h"
 
 namespace quoris::data {
 
 namespace {
 
-// Shorter: fewer of the last writes are unguarded. Longer: fewer messages and scans.
-constexpr uint64_t kCommitMarkIntervalUs = 100'000;
+// A commit is in the log after this interval plus kCommitRecordTicks. Shorter: fewer of the last
+// writes are unguarded. Longer: fewer messages and scans.
+constexpr uint64_t kCommitAnnouncementUs = 50'000;
+
+// A record waits for this many ticks, so for at least one full period, before it takes an fsync of
+// its own.
+constexpr uint64_t kCommitRecordTicks = 2;
 
 // Returns the replica's change count at the end of `epoch`, or nothing if that is too long ago. A
 // replica that catches up from the backlog skips the epochs without changes.
@@ -40,26 +46,42 @@ bool lacks_committed(const ReplicaState& source, const ReplicaState& own, Positi
   return count_after_epoch(source, mark.synced).value_or(mark.count) < mark.count;
 }
 
-void CommitGuard::open() {
-  const ReplicatorParts& parts = context_.parts();
-  if (parts.disk == nullptr || !parts.report_divergence) return;
-  const Status opened = marks_.open(
-      *parts.disk, persistence::join(parts.directory, persistence::kPartitionCommitsName),
-      context_.capacity(), context_.map().id);
-  if (opened) return;
-  context_.log(
-      fmt::format("cannot keep marks of the committed writes: {}. Until it restarts, this node may "
-                  "not notice that other nodes run on restored volumes. Check the disk",
-                  opened.error().message));
+void CommitGuard::restore(const std::vector<Position>& committed) {
+  if (QUORIS_PLANTED("restore: a start forgets the commit positions")) return;
+  std::copy_n(committed.begin(), std::min(committed.size(), committed_.size()), committed_.begin());
 }
 
-void CommitGuard::mark(const Acknowledged& committed) {
-  marks_.store(raw(committed.where.partition),
-               {.epoch = raw(committed.where.epoch), .index = committed.count});
+void CommitGuard::log_all() {
+  if (QUORIS_PLANTED("restore: a snapshot drops the commit positions")) return;
+  for (uint16_t i = 0; i < context_.partitions(); ++i) {
+    if (committed_[i] != Position()) mark(PartitionIndex{i}, committed_[i]);
+  }
+}
+
+void CommitGuard::mark(PartitionIndex index, Position committed) {
+  committed_[raw(index)] = committed;
+  unlogged_.add(index);
+  if (!record_due_tick_) record_due_tick_ = ticks_ + kCommitRecordTicks;
+}
+
+std::string CommitGuard::take_record(bool is_turn_logged) {
+  if (!record_due_tick_) [[likely]]
+    return {};
+  const bool is_due =
+      ticks_ >= *record_due_tick_ && !QUORIS_PLANTED("restore: an idle node logs no commit");
+  if (!is_turn_logged && !is_due) return {};
+  record_due_tick_.reset();
+  CommitPositions record;
+  unlogged_.take([&](PartitionIndex index) {
+    const Position& position = committed_[raw(index)];
+    record.all.push_back(
+        {.where = {.partition = index, .epoch = position.synced}, .count = position.count});
+  });
+  return std::string(persistence::kCommitRecordPrefix) + encode_fields(record);
 }
 
 void CommitGuard::tick() {
-  if (++ticks_ % member::ticks_in(kCommitMarkIntervalUs) != 0) return;
+  if (++ticks_ % std::max<uint64_t>(member::ticks_in(kCommitAnnouncementUs), 1) != 0) return;
   announced_.resize(partitions_.size());
   std::map<NodeNumber, CommitPositions> messages;
   for (uint16_t i = 0; i < context_.partitions(); ++i) {
@@ -73,7 +95,7 @@ void CommitGuard::tick() {
         .count = position.count};
     std::vector<NodeNumber>& receivers = announced_[i].receivers;
     if (std::exchange(announced_[i].position, position) != position) {
-      mark(committed);
+      mark(PartitionIndex{i}, position);
       receivers.clear();
     }
     for (const NodeNumber node : partition.entry().replicas) {
@@ -91,17 +113,19 @@ bool CommitGuard::on_positions(const CommitPositions& message) {
   for (const Acknowledged& committed : message.all) {
     if (raw(committed.where.partition) >= partitions_.size()) return false;
     const Replica& replica = partitions_[raw(committed.where.partition)]->replica();
-    if (replica.state().position.synced == committed.where.epoch) mark(committed);
+    if (replica.state().position.synced != committed.where.epoch) continue;
+    mark(committed.where.partition, {.synced = committed.where.epoch, .count = committed.count});
   }
   return true;
 }
 
 bool CommitGuard::admits(const InSync& message) {
   if (has_diverged_) return false;
+  // A quarantine needs a data directory.
+  if (context_.parts().disk == nullptr || !context_.parts().report_divergence) return true;
   const PartitionIndex index = message.where.partition;
   const Partition& partition = *partitions_[raw(index)];
-  const persistence::CommitMarks::Mark stored = marks_.load(raw(index));
-  const Position committed{.synced = Epoch{stored.epoch}, .count = stored.index};
+  const Position committed = committed_[raw(index)];
   if (!partition.replica().awaits(message.where.epoch, message.request) ||
       !lacks_committed(message.state, partition.replica().state(), committed)) {
     return true;

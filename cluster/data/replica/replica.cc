@@ -107,6 +107,18 @@ void Replica::forget() {
   resume_installation(state_);
 }
 
+void Replica::mark_unconfirmed() { unconfirmed_since_us_ = context_.now_us(); }
+
+bool Replica::awaits_peers() const {
+  return unconfirmed_since_us_ &&
+         context_.now_us() < *unconfirmed_since_us_ + member::kUnconfirmedWaitUs;
+}
+
+uint64_t Replica::trust_flags() const {
+  return (is_unconfirmed() ? PositionReport::kIsUnconfirmed : 0) |
+         (awaits_peers() ? PositionReport::kAwaitsPeers : 0);
+}
+
 void Replica::persist_state(bool drops_parts) {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
@@ -185,7 +197,8 @@ void Replica::report_position(NodeNumber primary) {
   asked_us_ = context_.now_us();
   tries_ = std::min(tries_ + 1, kTriesMax);
   const uint64_t flags = (results_.is_lost() ? 0 : PositionReport::kHasResults) |
-                         (awaits_room_ ? PositionReport::kWantsOnlySize : 0) | memory_flags();
+                         (awaits_room_ ? PositionReport::kWantsOnlySize : 0) | memory_flags() |
+                         trust_flags();
   context_.peers().send(primary, PositionReport{.where = where(),
                                                 .request = request_ | flags,
                                                 .state = state_,
@@ -239,6 +252,7 @@ void Replica::fork_from(const Replica& parent) {
   epoch_ = parent.epoch_;
   state_ = parent.state_;
   keep_copy_source(parent.copied_from_);
+  unconfirmed_since_us_ = parent.unconfirmed_since_us_;
   if (QUORIS_PLANTED("fork: new replicas count as complete")) state_.repair();
   if (QUORIS_PLANTED("fork: new replicas claim the newest epoch")) state_.enter(epoch_);
 }
@@ -452,7 +466,7 @@ void Replica::on_tail(const TailChange& change, NodeNumber sender) {
 }
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {
-  resync_ = std::make_unique<Resync>(count, bits);
+  resync_ = std::make_unique<Resync>(count, bits, context_.partitions());
   enter(Phase::resyncing);
   // Estimate the average leaf size: a leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
@@ -534,6 +548,7 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   for (uint32_t leaf = from; leaf < values.until; ++leaf) resync_->covered.add(leaf);
   const auto removed = replica_store.read(index_, removal);
   if (!removed) return fail(primary);
+  for (const store::Mutation& one : *removed) resync_->replaced.add(one.version, one.db, one.key);
   if (!receive_batch(StagedKind::removals, *removed, primary)) return;
   const auto put = replica_store.read(index_, values.batch);
   if (!put) return fail(primary);
@@ -623,7 +638,9 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
 void Replica::on_logged(uint64_t generation, uint64_t count, bool is_state_record) {
   if (generation != generation_) return;
   logged_ = std::max(logged_, count);
-  if (is_state_record) is_state_durable_ = true;
+  if (!is_state_record) return;
+  is_state_durable_ = true;
+  if (is_in_sync() && !QUORIS_PLANTED("restore: a replica stays unconfirmed")) confirm();
 }
 
 std::optional<uint64_t> Replica::acknowledged() const {

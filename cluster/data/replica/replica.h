@@ -58,6 +58,20 @@ class Replica {
   // Records that the replica's data and position are lost, so it may have acknowledged anything.
   void forget();
 
+  // Records that the log is trusted only as far as the disk has kept its fsyncs.
+  void mark_unconfirmed();
+
+  void confirm() { unconfirmed_since_us_.reset(); }
+
+  // Returns true from mark_unconfirmed() until the replica is in sync, and that is in its log.
+  [[nodiscard]] bool is_unconfirmed() const { return unconfirmed_since_us_.has_value(); }
+
+  // Returns true while a takeover whose majority needs this replica must wait for all others.
+  [[nodiscard]] bool awaits_peers() const;
+
+  // Returns the bits of a PositionReport for the two functions above.
+  [[nodiscard]] uint64_t trust_flags() const;
+
   [[nodiscard]] const ReplicaState& state() const { return state_; }
 
   // Returns true while the data of a resync is being applied. No position is reported meanwhile.
@@ -214,10 +228,12 @@ class Replica {
 
  private:
   struct Resync {
-    Resync(uint64_t at, unsigned bits) : count(at), covered(bits) {}
+    Resync(uint64_t at, unsigned bits, size_t partitions)
+        : count(at), covered(bits), replaced(partitions) {}
 
     uint64_t count;  // the number of the last change that was applied or skipped
     Covered covered;
+    NewestKeys replaced;    // of the old data
     RenamedKeys renamed;    // their values have not arrived
     uint32_t compared = 0;  // all leaves before this one have been compared
     uint32_t until = 0;     // the values of all leaves before this one have arrived
@@ -287,6 +303,7 @@ class Replica {
   void go_on_installing();
   void resume_installation(const ReplicaState& target);
   void arrive();
+  void save_discarded(const InSync& message);
   [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);
 
   Context& context_;
@@ -317,6 +334,7 @@ class Replica {
   uint64_t asked_us_ = 0;
   std::optional<NodeNumber> fetch_source_;  // of this epoch's latest fetch
   uint64_t successor_due_us_ = 0;
+  std::optional<uint64_t> unconfirmed_since_us_;
   bool awaits_room_ = false;  // position reports ask only for the size of the primary's replica
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
   std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends

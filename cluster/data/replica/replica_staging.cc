@@ -96,6 +96,14 @@ Result<std::vector<std::string>> Replica::first_staged_batches(const InSync& mes
   return staged.peek(kSearchedBytesMax);
 }
 
+void Replica::save_discarded(const InSync& message) {
+  if (message.is_empty) {
+    context_.discarded_writes().save_all(index_);
+  } else if (resync_ != nullptr) {
+    context_.discarded_writes().save(index_, std::move(resync_->replaced));
+  }
+}
+
 // Returns true if the resync's data was applied now, and false if that failed or continues later.
 bool Replica::install(const InSync& message, const std::vector<std::string>& first_batches) {
   ReplicaStore& replica_store = context_.replica_store();
@@ -107,6 +115,10 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
   const bool is_fetched = target.position.synced != epoch_;
   const Position claim = state_.is_complete() ? state_.position : state_.claim;
   if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
+  // A replica has diverged if it kept writing as the primary after it had been replaced.
+  const bool ran_alone =
+      state_.completeness != Completeness::partial && !target.passed(state_.position);
+  if (ran_alone) save_discarded(message);
   std::unique_ptr<StagedBatches> staged;
   if (resync_ != nullptr && !message.is_empty) staged = std::move(resync_->staged);
   if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
@@ -114,9 +126,6 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
   const bool is_large = staged != nullptr && !staged->is_small();
   if (phase_ == Phase::resyncing && !is_large) enter(Phase::out_of_sync);
   const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
-  // A replica has diverged if it kept writing as the primary after it had been replaced.
-  const bool ran_alone =
-      state_.completeness != Completeness::partial && !target.passed(state_.position);
   if (ran_alone) {
     QUORIS_REACHED("data: a replica discards changes that no quorum had");
     context_.hint_delivery().note_given_up(index_, message.is_empty ? nullptr : &first_batches,

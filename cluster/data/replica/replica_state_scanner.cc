@@ -6,8 +6,19 @@
 
 #include "base/field_codec.h"
 #include "cluster/data/replica/replica_store.h"
+#include "persistence/time_marks.h"
 
 namespace quoris::data {
+
+void ReplicaStateScanner::on_commit_record(std::string_view key) {
+  const std::optional<CommitPositions> record =
+      decode_fields<CommitPositions>(key.substr(persistence::kCommitRecordPrefix.size()));
+  if (!record) return;
+  for (const Acknowledged& one : record->all) {
+    if (raw(one.where.partition) >= committed_.size()) continue;
+    committed_[raw(one.where.partition)] = {.synced = one.where.epoch, .count = one.count};
+  }
+}
 
 void ReplicaStateScanner::on_batch(std::span<const store::Mutation> batch) {
   std::vector<uint16_t> has_state;
@@ -20,6 +31,7 @@ void ReplicaStateScanner::on_batch(std::span<const store::Mutation> batch) {
       continue;
     }
     if (mutation.db != state_db_of(raw(layout.capacity()))) continue;
+    if (persistence::is_commit_record(mutation)) on_commit_record(mutation.key);
     uint16_t partition = 0;
     const char* const end = mutation.key.data() + mutation.key.size();
     const auto [at, error] = std::from_chars(mutation.key.data(), end, partition);

@@ -127,11 +127,15 @@ struct ChangesDropped {
 struct PositionReport {
   // This bit of `request` says that the replica has a result table.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
+  // See Replica::is_unconfirmed() and awaits_peers(). A primary of release 0.6.0 only echoes these.
+  static constexpr uint64_t kIsUnconfirmed = uint64_t{1} << 58;
+  static constexpr uint64_t kAwaitsPeers = uint64_t{1} << 57;
   // A Fetch may have these bits too.
   static constexpr uint64_t kWantsSize = uint64_t{1} << 61;  // before and after a resync
   static constexpr uint64_t kWantsOnlySize = uint64_t{1} << 60;
   static constexpr uint64_t kWantsNoTail = uint64_t{1} << 59;
-  static constexpr uint64_t kFlags = kHasResults | kWantsSize | kWantsOnlySize | kWantsNoTail;
+  static constexpr uint64_t kFlags =
+      kHasResults | kWantsSize | kWantsOnlySize | kWantsNoTail | kIsUnconfirmed | kAwaitsPeers;
 
   PartitionEpoch where;
   uint64_t request = 0;

@@ -19,6 +19,9 @@ class Journal {
   [[nodiscard]] virtual uint64_t synced() const = 0;
   virtual void request_sync() = 0;
 
+  // Returns false with `appendonly no`.
+  [[nodiscard]] virtual bool has_log() const { return true; }
+
   // Returns how many more bytes may queue for the disk. At 0, replicas accept no more changes.
   [[nodiscard]] virtual uint64_t room() const { return std::numeric_limits<uint64_t>::max(); }
 };

@@ -12,6 +12,11 @@ namespace quoris::member {
 
 struct Timeouts;
 
+// How long after its start a node waits for missing peers if a majority needs its unconfirmed vote
+// or replica (docs/internals/restores.md). With a longer wait, a dead machine delays the service
+// after a power cut. With a shorter one, the only intact log is missed if its machine boots slowly.
+inline constexpr uint64_t kUnconfirmedWaitUs = 10'000'000;
+
 struct Timing {
   // --- the coordinator ---------------------------------------------------------------------------
   // A request is retried once it has waited this long for a replaced, disconnected primary. A lower

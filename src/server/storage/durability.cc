@@ -97,11 +97,13 @@ void Durability::start() {
   storage_.store().versions().observe(directory_->ceiling());
   load_began_s_ = runtime_.now_us() / 1'000'000;
   load_began_ns_ = runtime_.env().clock.monotonic_ns();
-  Recovery::Options options{.directory = directory_->path(),
-                            .manifest = directory_->manifest(),
-                            .synced = directory_->identity().synced(),
-                            .now_ms = runtime_.data_time_ms(),
-                            .same_boot = directory_->is_same_boot()};
+  Recovery::Options options{
+      .directory = directory_->path(),
+      .manifest = directory_->manifest(),
+      .synced = directory_->identity().synced(),
+      .now_ms = runtime_.data_time_ms(),
+      .same_boot =
+          directory_->is_same_boot() && directory_->last_end() != persistence::LastEnd::cache_lost};
   storage_.owner().prepare(options);
   recovery_ = std::make_unique<Recovery>(runtime_.env().disk, storage_.store(), std::move(options));
   enter(Phase::loading);
@@ -212,69 +214,7 @@ void Durability::end_loading() {
   graph_cache_->end_loading();
   space_->tick();
   storage_.owner().data_is_ready();
-  if (runtime_.replication() == nullptr || !log_) return;
-  storage_.outbox().end_turn();
-  start_end_ = log_->appended();
-  log_->request_sync();
-}
-
-// Returns false if this run can't keep an end mark.
-bool Durability::judge_log_tail() {
-  if (const Status opened = end_mark_.open(runtime_.env().disk, directory_->path()); !opened) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "cannot keep a mark of the log's end: {}. If this node is killed during a write, it will "
-        "recover as after a power cut. Check the disk",
-        opened.error().message);
-    return false;
-  }
-  const persistence::Identity& last_run = directory_->identity();
-  const persistence::LogRange run{.begin = last_run.durable_end, .end = report_->log.end};
-  if (directory_->is_same_boot() && !last_run.clean_end && !directory_->was_unlogged()) {
-    report_->tail = end_mark_.compare(run);
-  } else if (last_run.awaited == persistence::Awaited::synced && !report_->log.torn_has_good &&
-             !QUORIS_PLANTED("loss: a torn write counts under appendfsync always")) {
-    // A power cut tears only a write whose fsync had not ended, and so was not acknowledged.
-    // The mark of such a write has hardly ever reached the disk, so one that has indicates damage.
-    const bool is_damaged =
-        end_mark_.is_beyond(run) && !QUORIS_PLANTED("loss: a reboot hides a damaged tail");
-    report_->tail = is_damaged ? persistence::LogTail::shortened : persistence::LogTail::complete;
-  }
-  if (report_->tail == persistence::LogTail::shortened) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "the append-only log is shorter than this node left it. The node needs the other replicas "
-        "for the missing writes. Check the disk");
-  }
-  return true;
-}
-
-// What the next start may rely on if this one is interrupted.
-persistence::Awaited Durability::awaited_at_start() const {
-  using persistence::Awaited;
-  if (awaited() == Awaited::nothing || directory_->was_unlogged() || report_->log.follows_repair)
-    return Awaited::nothing;
-  // With a complete log, this start has no doubt to record first.
-  const persistence::Identity& last_run = directory_->identity();
-  const bool has_tail = report_->tail == persistence::LogTail::unknown
-                            ? report_->log.torn_bytes == 0
-                            : report_->tail == persistence::LogTail::complete;
-  const bool is_complete = has_tail && (last_run.clean_end || last_run.awaited == Awaited::synced);
-  return is_complete && awaited() == Awaited::synced &&
-                 !QUORIS_PLANTED("loss: a broken start counts under appendfsync always")
-             ? Awaited::synced
-             : Awaited::starting;
-}
-
-// The old mark may go only now that the identity has recorded this start.
-void Durability::begin_end_mark() {
-  const Position end = report_->log.end;
-  end_mark_.begin({.begin = end, .end = end});
-  files_.keep(persistence::kEndMarkName, [this, end] {
-    Status opened = end_mark_.open(runtime_.env().disk, directory_->path());
-    end_mark_.begin({.begin = end, .end = written_segments().end});
-    return opened;
-  });
+  sync_start();
 }
 
 void Durability::watch_small_files() {
@@ -284,32 +224,6 @@ void Durability::watch_small_files() {
     if (saving_.is_publishing()) return ok();
     return write_manifest(runtime_.env().disk, directory_->path(), saving_.manifest());
   });
-}
-
-persistence::Awaited Durability::awaited() const {
-  if (!runtime_.values().appendonly) return persistence::Awaited::nothing;
-  return runtime_.values().appendfsync == AppendFsync::always ? persistence::Awaited::synced
-                                                              : persistence::Awaited::written;
-}
-
-// The next start asks what it can rely on. This life counts for nothing until what its start made
-// of the one before is safe: else a crash between the two would make a loss unseen.
-void Durability::note_awaited() {
-  if (!is_ready() || runtime_.replication() == nullptr) return;
-  awaited_least_ = std::min(awaited_least_, awaited());
-  const bool is_start_safe =
-      awaited_marked_ == persistence::Awaited::synced || (log_ && log_->synced() >= start_end_);
-  if (!is_start_safe && awaited_least_ != persistence::Awaited::nothing) return;
-  if (awaited_least_ == awaited_marked_) return;
-  if (const Status marked = directory_->mark_running(report_->log.end, awaited_least_); marked) {
-    awaited_marked_ = awaited_least_;
-  } else {
-    runtime_.log().write(LogLevel::warning,
-                         "cannot record the current fsync policy in the data directory, where "
-                         "crash recovery reads it: {}. The node keeps retrying; if it crashes "
-                         "first, it may not notice that it has lost recent writes. Check the disk",
-                         marked.error().message);
-  }
 }
 
 void Durability::note_format() {
@@ -511,6 +425,7 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
 }
 
 void Durability::on_turn_end() {
+  log_commit_record();
   if (!turn_has_batches_) return;
   turn_has_batches_ = false;
   note_format();
@@ -675,6 +590,7 @@ void Durability::serve_sync_waiters() {
 // --- the end ------------------------------------------------------------------------------------
 
 void Durability::finish(std::function<void()> done) {
+  is_finishing_ = true;
   if (!log_) {
     mark_clean(log_start_.end);
     return done();
@@ -709,6 +625,8 @@ void Durability::tick() {
   look_after_waiting();
   serve_sync_waiters();
   files_.tick();
+  note_awaited();
+  note_confirmed();
   // A snapshot may wait for it.
   close_log_if_unwanted();
   saving_.tick();

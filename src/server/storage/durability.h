@@ -210,6 +210,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // What replies to writes wait for by the settings.
   [[nodiscard]] persistence::Awaited awaited() const;
   void note_awaited();
+  void note_confirmed();
+  void log_commit_record();
   // Lets the directory say what may stand in it, once there was such a value.
   void note_format();
   void mark_time();
@@ -219,6 +221,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] bool judge_log_tail();
   [[nodiscard]] persistence::Awaited awaited_at_start() const;
   void begin_end_mark();
+  void sync_start();
   void watch_small_files();
   void fail_start(const Error& error);
   void release_acknowledged();
@@ -257,10 +260,10 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   FileWatch files_{runtime_, *this};
   std::unique_ptr<persistence::AppendLog> log_;  // set while logging, and while it is being closed
   persistence::AppendLog::Start log_start_;      // where a log that is opened goes on
-  persistence::Awaited awaited_least_ = persistence::Awaited::synced;    // since the start
+  persistence::Awaited awaited_wanted_ = persistence::Awaited::nothing;  // by the settings
   persistence::Awaited awaited_marked_ = persistence::Awaited::nothing;  // in the directory
-  // What the start made of the life before stands in the log, up to here.
-  persistence::LogPosition start_end_{0};
+  // `awaited_wanted_` holds only once the log is fsynced up to here.
+  Position weaker_until_ = kThisTurn;
   std::unique_ptr<DiskSpace> space_;
   std::unique_ptr<GraphCacheFile> graph_cache_;
   Retention retention_;
@@ -274,6 +277,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // While space is being freed on a full disk, writes wait instead of being refused.
   unsigned ticks_making_room_ = 0;
   bool gives_up_ = false;
+  bool is_finishing_ = false;
   bool turn_has_flush_ = false;
   bool turn_has_batches_ = false;
   bool is_wanted_ = false;  // the log: `appendonly`

@@ -113,8 +113,10 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::ready) {
     start.log_end = machine.node()->storage().durability().end_of_turn();
     const auto* const report = machine.node()->storage().durability().recovered();
-    // A power cut takes the end mark along, even under `appendfsync always`. A kill is no excuse.
+    // A torn tail is no excuse after a kill, nor once `appendfsync always` is recorded.
     if (report != nullptr && report->log.torn_bytes > 0 &&
+        machine.node()->storage().durability().directory()->identity().awaited !=
+            persistence::Awaited::synced &&
         !machine.node()->storage().durability().directory()->is_same_boot()) {
       incomplete_.insert(machine.index());
     }

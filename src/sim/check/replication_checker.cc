@@ -102,6 +102,11 @@ void ReplicationChecker::on_restored(Machine& /*machine*/, NodeNumber node) {
   }
 }
 
+// The replica must still get back to all that it has acknowledged before it counts as confirmed.
+void ReplicationChecker::on_log_shortened(NodeNumber node) {
+  for (State& state : states_) state.replicas[node].may_be_short = true;
+}
+
 void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) written.emplace(world().options().partitions);
@@ -171,6 +176,7 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
     replica.acknowledged = std::max(replica.acknowledged, {.synced = entry.epoch, .count = *count});
     replica.reached = std::max(replica.reached, replica.acknowledged);
     replica.logged = std::max(replica.logged, replica.acknowledged);
+    replica.may_be_short = false;
     return;
   }
   const data::ReplicaState& replica_state = copy.state();
@@ -179,6 +185,7 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
                                    ? replica_state.position
                                    : std::max(replica_state.position, replica_state.claim);
   if (known >= replica.acknowledged || copy.is_installing()) return;
+  if (replica.may_be_short && copy.is_unconfirmed()) return;
   const data::Position forgotten = std::exchange(replica.acknowledged, {});
   const topology::Partition& newest = entry_in(*newest_map(world()), index);
   if (has_left_after(newest, number, forgotten.synced)) return excuse(Excuse::replication_left);

@@ -88,6 +88,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     uint64_t fenced_at = 0;       // the step at which that was seen
     data::Position reached;       // the highest that it may ever have acknowledged
     data::Position logged;        // the highest that it is known to have logged
+    bool may_be_short = false;    // its disk has lost writes, and it has not been in sync since
   };
 
   struct KeyWrite {
@@ -141,6 +142,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_restored(Machine& machine, NodeNumber node) override;
+  void on_log_shortened(NodeNumber node) override;
   void on_batch(Machine& machine, std::span<const store::Mutation> batch) override;
 
   void on_early_batch(Machine& machine, std::span<const store::Mutation> batch) override {

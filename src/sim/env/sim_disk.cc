@@ -151,7 +151,9 @@ class SimDisk::SimWords final : public MappedWords {
     std::memcpy(&inode_->content[index * sizeof value], &value, sizeof value);
   }
 
-  [[nodiscard]] uint64_t origin() const override { return inode_->origin.value_or(0); }
+  [[nodiscard]] uint64_t origin() const override { return mix_bits(file_id() + disk_.mounts_); }
+
+  [[nodiscard]] uint64_t file_id() const override { return inode_->file_id.value_or(0); }
 
  private:
   SimDisk& disk_;
@@ -183,15 +185,17 @@ Result<std::unique_ptr<File>> SimDisk::open(const std::string& path, Open how) {
   return std::unique_ptr<File>(std::make_unique<SimFile>(*this, std::move(inode), path, true));
 }
 
-// The file never becomes durable, so a power cut removes it.
+// The stores never become durable, so a power cut undoes them.
 Result<std::unique_ptr<MappedWords>> SimDisk::map_words(const std::string& path) {
   if (stopped()) return stopped_at(path);
   if (!directories_.contains(parent_of(path))) return missing("create", path);
-  InodePtr& inode = names_[path];
-  if (inode == nullptr) inode = std::make_shared<Inode>();
+  if (!names_.contains(path)) {
+    change_name({.name = path, .inode = std::make_shared<Inode>(), .old_name = {}});
+  }
+  const InodePtr& inode = names_.at(path);
   if (inode->content.size() < SimWords::kBytes) inode->content.assign(SimWords::kBytes, '\0');
   // A copy begins with other content than its original did, on whichever disk it is.
-  if (!inode->origin) inode->origin = hash_bytes(inode->content, {});
+  if (!inode->file_id) inode->file_id = hash_bytes(inode->content, {}) + ++mapped_files_;
   return std::unique_ptr<MappedWords>(std::make_unique<SimWords>(*this, inode));
 }
 
@@ -401,8 +405,13 @@ void SimDisk::wipe() {
 }
 
 void SimDisk::crash(Rng& rng) {
-  end_life();
   ++boot_;
+  remount(rng);
+}
+
+void SimDisk::remount(Rng& rng) {
+  end_life();
+  ++mounts_;
   // Also those whose names are undone, in an order that no pointer decides.
   std::vector<InodePtr> all;
   for (const auto& [path, inode] : durable_names_) all.push_back(inode);
@@ -499,11 +508,17 @@ std::optional<std::string> SimDisk::durable_content(const std::string& path) con
   return found->second->durable;
 }
 
-void SimDisk::put(const std::string& path, std::string content) {
+std::optional<uint64_t> SimDisk::file_id(const std::string& path) const {
+  const auto found = names_.find(path);
+  return found == names_.end() ? std::nullopt : found->second->file_id;
+}
+
+void SimDisk::put(const std::string& path, std::string content, std::optional<uint64_t> file_id) {
   for (std::string each = parent_of(path); directories_.insert(each).second;) {
     each = parent_of(each);
   }
   auto inode = std::make_shared<Inode>();
+  inode->file_id = file_id;
   inode->durable = content;
   inode->content = std::move(content);
   names_[path] = inode;

@@ -88,6 +88,9 @@ class SimDisk final : public Disk {
   // The power goes. Another boot id afterwards.
   void crash(Rng& rng);
 
+  // The file system is mounted again and loses its cache, without a reboot.
+  void remount(Rng& rng);
+
   // Another, empty disk takes its place. As with kill(), what is of the life before is dead.
   void wipe();
 
@@ -130,7 +133,11 @@ class SimDisk final : public Disk {
   [[nodiscard]] std::optional<std::string> durable_content(const std::string& path) const;
 
   // A file with these bytes, durable; its directories too.
-  void put(const std::string& path, std::string content);
+  // With the `file_id` of a mapped file, it stands for that file's blocks instead of a copy.
+  void put(const std::string& path, std::string content,
+           std::optional<uint64_t> file_id = std::nullopt);
+  // Nothing unless the file was mapped.
+  [[nodiscard]] std::optional<uint64_t> file_id(const std::string& path) const;
 
   [[nodiscard]] uint64_t count(Operation operation) const;
   // All that were done so far, failed ones too.
@@ -156,7 +163,7 @@ class SimDisk final : public Disk {
     std::string content;  // as everybody sees it
     std::string durable;
     std::vector<Change> unsynced;
-    std::optional<uint64_t> origin;  // once the file was mapped
+    std::optional<uint64_t> file_id;  // once the file was mapped
   };
 
   using InodePtr = std::shared_ptr<Inode>;  // shared by its names, files and pending changes
@@ -207,6 +214,8 @@ class SimDisk final : public Disk {
   std::function<uint64_t()> draw_latency_us_;
   DiskWatcher* watcher_ = nullptr;
   uint64_t boot_ = 1;
+  uint64_t mounts_ = 1;
+  uint64_t mapped_files_ = 0;
   uint64_t life_ = 1;  // of the process: what is of an earlier one is dead
 };
 

@@ -47,6 +47,7 @@ extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPinExpiryScenario;
 extern const ScenarioRow kPipelinesScenario;
 extern const ScenarioRow kPlatformScenario;
+extern const ScenarioRow kPlatformBlackoutScenario;
 extern const ScenarioRow kPlatformCacheScenario;
 extern const ScenarioRow kPlatformCloneScenario;
 extern const ScenarioRow kPlatformCrashLoopScenario;
@@ -149,6 +150,7 @@ constexpr std::array kScenarioRows = {
     &kPinExpiryScenario,             //
     &kPipelinesScenario,             //
     &kPlatformScenario,              //
+    &kPlatformBlackoutScenario,      //
     &kPlatformCacheScenario,         //
     &kPlatformCloneScenario,         //
     &kPlatformCrashLoopScenario,     //

@@ -21,7 +21,7 @@ std::optional<int64_t> first_write_ms(Disk& disk, const persistence::LogFiles& f
                                       LogPosition from) {
   std::optional<int64_t> time_ms;
   persistence::LogScan scan(disk, files, {.from = from}, [&](const persistence::LogChunk& chunk) {
-    const auto first = std::ranges::find_if_not(chunk.mutations, persistence::is_time_mark);
+    const auto first = std::ranges::find_if_not(chunk.mutations, persistence::is_log_mark);
     if (!time_ms && first != chunk.mutations.end()) time_ms = store::version_ms(first->version);
     return ok();
   });

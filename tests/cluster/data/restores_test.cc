@@ -1,6 +1,10 @@
 // Takeovers and resyncs beside replicas that may be restored: docs/internals/restores.md.
+#include <fmt/format.h>
+
 #include <catch2/catch.hpp>
 
+#include "cluster/data/replica/replica_state_scanner.h"
+#include "cluster/member/contract/timing.h"
 #include "tests/cluster/data/bench.h"
 #include "tests/cluster/data/story.h"
 
@@ -26,6 +30,71 @@ TEST_CASE("restores: a takeover among restarted replicas waits for the third", "
     bench.report_position(kThird, state_at(Epoch{1}, 5));
     return bench.heard<Fetch>(kThird).size() == 1;
   });
+}
+
+TEST_CASE("restores: a takeover waits only while it needs an unconfirmed replica", "[data]") {
+  constexpr uint64_t kWaitMs = member::kUnconfirmedWaitUs / 1'000;
+  Bench bench;
+  bench.replicator->restore({state_at(Epoch{1}, 3)}, false, false);
+  for (int i = 0; i < 2; ++i) bench.begin_epoch(kSelf, kAll);
+  bench.open();
+  bench.declare_down(kThird);
+  constexpr uint64_t kUnconfirmed = 1 | PositionReport::kIsUnconfirmed;
+  bench.report_position(kSecond, state_at(Epoch{1}, 3),
+                        kUnconfirmed | PositionReport::kAwaitsPeers);
+  bench.pass(kWaitMs - 1'000);
+  REQUIRE_FALSE(bench.replica().is_in_sync());
+  SECTION("its deadline passes") {
+    bench.report_position(kSecond, state_at(Epoch{1}, 3), kUnconfirmed);
+  }
+  SECTION("it never reports again") { bench.pass(1'050); }
+  SECTION("the third reports") { bench.report_position(kThird, state_at(Epoch{1}, 3)); }
+  CHECK(bench.replica().is_in_sync());
+}
+
+TEST_CASE("restores: a restarted primary keeps what an unconfirmed replica lacks", "[data]") {
+  tell("restore: a primary discards changes for an unconfirmed replica", [] {
+    Bench bench;
+    bench.replicator->restore({state_at(Epoch{1}, 5)}, false, false);
+    for (int i = 0; i < 2; ++i) bench.begin_epoch(kSelf, kAll);
+    bench.open();
+    bench.report_position(kSecond, state_at(Epoch{1}, 3), 1 | PositionReport::kHasResults);
+    bench.report_position(kThird, state_at(Epoch{1}, 3), 1 | PositionReport::kIsUnconfirmed);
+    return bench.heard<Fetch>(kSecond).empty() && bench.replica().is_in_sync();
+  });
+}
+
+TEST_CASE("restores: a commit record shares the fsync of a write, or goes alone", "[data]") {
+  Bench bench;
+  follow(bench);
+  CommitGuard& guard = bench.replicator->commit_guard();
+  REQUIRE(guard.take_record(true).empty());
+  REQUIRE(bench.say(kSecond, CommitPositions{.all = {{.where = bench.where(), .count = 7}}}));
+  bench.pass(25);
+  REQUIRE(guard.take_record(false).empty());
+  const bool is_turn_logged = GENERATE(true, false);
+  if (!is_turn_logged) bench.pass(25);
+  const std::string key = guard.take_record(is_turn_logged);
+  ReplicaStateScanner scanner(1);
+  const store::Mutation record{
+      .kind = store::MutationKind::remove, .db = state_db_of(1), .key = key, .value = {}};
+  scanner.on_batch({&record, 1});
+  CHECK(scanner.committed().front() == Position{.synced = bench.where().epoch, .count = 7});
+  bench.pass(200);
+  CHECK(guard.take_record(true).empty());
+}
+
+TEST_CASE("restores: the newest of the replaced keys are kept, within a budget", "[data]") {
+  constexpr uint64_t kKeys = 1'000;
+  NewestKeys keys(256);
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    keys.add(store::Version{i * 7 % kKeys + 1}, DbIndex{0}, fmt::format("key:{:04}", i));
+  }
+  keys.add(store::Version{2 * kKeys}, DbIndex{0}, std::string(size_t{1} << 20, 'k'));
+  const std::vector<NewestKeys::Key> kept = keys.take();
+  REQUIRE(kept.size() > 10);
+  REQUIRE(kept.size() < 100);
+  for (size_t i = 0; i < kept.size(); ++i) CHECK(raw(kept[i].version) == kKeys - i);
 }
 
 TEST_CASE("restores: a mark counts only as far as the recovered log reaches", "[data]") {

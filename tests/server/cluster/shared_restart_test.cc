@@ -117,9 +117,8 @@ TEST_CASE("shared data: after a power cut only `always` is sure of the log's end
   cluster.start();
   cluster.write(1);
   SECTION("the same policy to the end") {}
-  SECTION("relaxed meanwhile, or for some time") {
-    cluster.machine.set("appendfsync", "everysec");
-    cluster.machine.set("appendfsync", is_always ? "no" : "always");
+  SECTION("relaxed meanwhile") {
+    cluster.machine.set("appendfsync", "no");
     cluster.run(10);
     cluster.crash();
     cluster.start();
@@ -135,6 +134,39 @@ TEST_CASE("shared data: after a power cut only `always` is sure of the log's end
   cluster.kill();
   cluster.start();
   CHECK_FALSE(cluster.reported_loss());
+}
+
+TEST_CASE("shared data: `always` counts when it is set while the node runs", "[server]") {
+  fails_with("loss: a run counts with its weakest policy");
+  for (const bool was_logged : {true, false}) {
+    Cluster cluster;
+    cluster.machine.set("appendfsync", "no");
+    cluster.machine.set("appendonly", was_logged ? "yes" : "no");
+    cluster.start();
+    cluster.write(1);
+    cluster.machine.set("appendonly", "yes");
+    cluster.machine.set("appendfsync", "always");
+    cluster.run(2'000);
+    cluster.crash();
+    cluster.start();
+    CHECK_FALSE(cluster.reported_loss());
+    CHECK(cluster.has(1));
+  }
+}
+
+TEST_CASE("shared data: `always` counts only once earlier writes are fsynced", "[server]") {
+  fails_with("loss: a stronger policy counts before earlier writes are fsynced");
+  Cluster cluster;
+  cluster.machine.set("appendfsync", "no");
+  cluster.start();
+  cluster.write(1);
+  cluster.machine.disk().set_latency_us(5'000'000);
+  cluster.machine.set("appendfsync", "always");
+  cluster.run(1'500);
+  cluster.crash();
+  cluster.machine.disk().set_latency_us(0);
+  cluster.start();
+  CHECK(cluster.reported_loss());
 }
 
 TEST_CASE("shared data: under `always` a write that a power cut tears is no loss", "[server]") {
@@ -161,7 +193,7 @@ TEST_CASE("shared data: under `always` a surviving end mark exposes a damaged ta
   const std::string path = fmt::format("{}/quoris.written", DurableMachine::kDirectory);
   const std::string mark = disk.content(path).value();
   cluster.crash();
-  disk.put(path, mark);
+  disk.put(path, mark, disk.file_id(path));
   disk.cut_off(log_file(disk), disk.content(log_file(disk)).value().size() - lost_bytes);
   cluster.start();
   CHECK(cluster.reported_loss() == (lost_bytes > 0));

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 
 #include "base/fault_point.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
 #include "sim/cluster_looks.h"
@@ -98,8 +100,9 @@ void Platform::restore() {
   Machine* const machine = draw_member_to_rejoin();
   if (machine == nullptr) return destroy();  // the successor can rejoin
   faults_.spare_logs();
-  // Such a snapshot looks like a restart, unless the other members are there to contradict it.
-  const bool is_trusted = is_trusted_after_power_cut(*machine);
+  // A block-level snapshot looks like a power cut, unless the other members contradict it in time.
+  const bool is_file_copy = rng_.chance(500);
+  const bool is_trusted = is_trusted_after_power_cut(*machine) && !is_file_copy;
   if (is_trusted) faults_.end_burst();
   fleet_.note_harmless(*machine, "takes a snapshot of its volume");
   steps_.sleep(rng_.between(kUsPerSecond, kHeldFaultUs));
@@ -108,13 +111,13 @@ void Platform::restore() {
     start_again(*machine);
   }
   stop(*machine);
-  steps_.then(
-      [this, machine, snapshot = snapshot_volume(*machine), node = machine->control()->number()] {
-        fleet_.note(*machine, "restores the snapshot");
-        roll_back_volume(*machine, snapshot, rng_);
-        machine->expect_rejoin();
-        note_restored(*machine, node);
-      });
+  steps_.then([this, machine, is_file_copy, snapshot = snapshot_volume(*machine),
+               node = machine->control()->number()] {
+    fleet_.note(*machine, "restores the snapshot");
+    roll_back_volume(*machine, is_file_copy ? as_file_copy(snapshot) : snapshot, rng_);
+    machine->expect_rejoin();
+    note_restored(*machine, node);
+  });
   Machine* const absent = shuffled_members().front();
   if (absent == machine || is_trusted) return start_again(*machine);
   rejoining_.insert(absent->index());  // it may be forgotten meanwhile
@@ -122,6 +125,72 @@ void Platform::restore() {
   start(*machine);
   steps_.sleep(rng_.below(kHeldFaultUs));
   start_again(*absent);
+}
+
+void Platform::cause_blackout() {
+  const std::vector<Machine*> machines = shuffled_members();
+  if (!is_trusted_after_power_cut(*machines.front())) return restart();
+  faults_.end_burst();
+  if (rng_.chance(500) && rejoining_.insert(machines.front()->index()).second) {
+    return lose_fsynced_writes(machines);
+  }
+  steps_.sleep(rng_.below(2 * kUsPerSecond));
+  cut_all_power();
+  Machine& dead = *machines.front();
+  for (Machine* machine : machines) {
+    if (machine == &dead) continue;
+    start(*machine);
+    steps_.sleep(rng_.below(2 * kUsPerSecond));
+  }
+  await_service(FleetClients::Access::write);
+  await_service(FleetClients::Access::read);
+  release(dead);
+  launch_successor(dead, rng_.chance(500));
+}
+
+// The first machine returns without its last writes, and the second has missed them.
+void Platform::lose_fsynced_writes(const std::vector<Machine*>& machines) {
+  Machine& victim = *machines[0];
+  Machine& behind = *machines[1];
+  rejoining_.insert(behind.index());  // it may be forgotten meanwhile
+  fleet_.note_harmless(victim, "takes a snapshot of its volume");
+  stop(behind);
+  steps_.sleep(rng_.between(kUsPerSecond, 3 * kUsPerSecond));
+  cut_all_power();
+  steps_.then(
+      [this, &victim, snapshot = snapshot_volume(victim), node = victim.control()->number()] {
+        if (rng_.chance(500)) {
+          fleet_.note(victim, "loses its fsynced writes since the snapshot");
+          roll_back_data(victim, snapshot, rng_);
+          return note_shortened(node);
+        }
+        fleet_.note(victim, "restores the snapshot");
+        roll_back_volume(victim, snapshot, rng_);
+        victim.expect_rejoin();
+        note_restored(victim, node);
+      });
+  start(victim);
+  start(behind);
+  // The rest of the deadline is for the start of the others.
+  steps_.sleep(rng_.below(member::kUnconfirmedWaitUs * 6 / 10));
+  for (Machine* machine : std::span(machines).subspan(2)) start(*machine);
+}
+
+// The machines boot again, but start no process.
+void Platform::cut_all_power() {
+  steps_.then([this] {
+    for (Machine* machine : fleet_.members()) {
+      fleet_.note(*machine, "cuts its power");
+      machine->keep_down();
+      machine->cut_power();
+    }
+  });
+  steps_.sleep(1);
+  steps_.then([this] {
+    for (Machine* machine : fleet_.members()) {
+      if (machine->state() == Machine::State::off) machine->power_on();
+    }
+  });
 }
 
 void Platform::cause_crash_loop() {
@@ -230,9 +299,11 @@ void Platform::damage_files() {
     stop(*machine);
     steps_.then([this, machine, is_trusted = is_trusted_after_power_cut(*machine),
                  boot = machine->disk().boot_id(), node = machine->control()->number()] {
-      fleet_.note(*machine, damage_volume(*machine, rng_));
-      // A shortened log then looks like a snapshot, or like a write that the power cut has torn.
-      if (is_trusted && machine->disk().boot_id() != boot) note_restored(*machine, node);
+      const std::string damage = damage_volume(*machine, rng_);
+      fleet_.note(*machine, damage);
+      // Damage to the log's end then looks like a write that the power cut has torn.
+      const bool is_in_log = damage.find("/log-") != std::string::npos;
+      if (is_trusted && is_in_log && machine->disk().boot_id() != boot) note_shortened(node);
     });
   }
   start_again(*machine);
@@ -344,6 +415,10 @@ void Platform::start_again(Machine& machine) {
 
 void Platform::note_restored(Machine& machine, NodeNumber node) {
   for (Observer* observer : world_.observers()) observer->on_restored(machine, node);
+}
+
+void Platform::note_shortened(NodeNumber node) {
+  for (Observer* observer : world_.observers()) observer->on_log_shortened(node);
 }
 
 void Platform::release(Machine& machine) {

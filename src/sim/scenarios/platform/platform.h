@@ -31,6 +31,9 @@ class Platform {
   void grow();
   // Rolls a member's volume back to a snapshot, perhaps while another member is down.
   void restore();
+  // Cuts the power of all members. Under `appendfsync always` one stays dead, or one disk goes back
+  // in time while another member is behind and the intact ones start late.
+  void cause_blackout();
   // Kills a member soon after each start. If the others have room, they must take its replicas.
   void cause_crash_loop();
   // Runs copies of the volumes beside the members, one of which may be stopped.
@@ -59,6 +62,9 @@ class Platform {
   void stop(Machine& machine);
   void kill(Machine& machine);
   void start(Machine& machine);
+  void cut_all_power();
+  void lose_fsynced_writes(const std::vector<Machine*>& machines);
+  void note_shortened(NodeNumber node);
   void crash_again(Machine& machine, NodeNumber node, size_t crashes_left, bool must_heal);
   void note_restored(Machine& machine, NodeNumber node);
   void start_again(Machine& machine);

@@ -25,6 +25,7 @@ namespace quoris::sim {
 
 namespace {
 
+constexpr std::string_view kBlackoutScenario = "platform-blackout";
 constexpr std::string_view kFullCacheScenario = "platform-cache";
 constexpr std::string_view kFullNodesScenario = "platform-full";
 constexpr std::string_view kFailedIndexScenario = "platform-index-failure";
@@ -49,6 +50,7 @@ constexpr auto kPlatformActions = std::to_array<PlatformAction>({
     {"platform-crash-loop", &Platform::cause_crash_loop},
     {"platform-grow", &Platform::grow},
     {"platform-restore", &Platform::restore},
+    {kBlackoutScenario, &Platform::cause_blackout},
     {kFullCacheScenario, &Platform::surge},
     {kFullNodesScenario, &Platform::cause_outage},
 });
@@ -364,6 +366,8 @@ constexpr ScenarioRow platform_row(std::string_view name, std::string_view help,
 
 extern constexpr ScenarioRow kPlatformScenario = platform_row(
     "platform", "a platform that sees only readiness loses nothing, and green means safe", 150);
+extern constexpr ScenarioRow kPlatformBlackoutScenario = platform_row(
+    kBlackoutScenario, "all nodes lose power, and one stays dead or returns with a short log");
 extern constexpr ScenarioRow kPlatformCacheScenario =
     platform_row(kFullCacheScenario, "a surge update of a full cache");
 extern constexpr ScenarioRow kPlatformCloneScenario =

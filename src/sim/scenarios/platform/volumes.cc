@@ -37,15 +37,33 @@ VolumeSnapshot snapshot_volume(Machine& machine) {
   const std::vector<std::string> names = machine.disk().list(Machine::kDirectory).value();
   for (const std::string& name : names) {
     const std::string path = persistence::join(Machine::kDirectory, name);
-    if (const auto content = machine.disk().content(path)) snapshot[path] = *content;
+    if (const auto content = machine.disk().content(path)) {
+      snapshot[path] = {.content = *content, .id = machine.disk().file_id(path)};
+    }
   }
+  return snapshot;
+}
+
+VolumeSnapshot as_file_copy(VolumeSnapshot snapshot) {
+  for (auto& [path, file] : snapshot) file.id.reset();
   return snapshot;
 }
 
 void roll_back_volume(Machine& machine, const VolumeSnapshot& snapshot, SimRng& rng) {
   machine.disk().wipe();
   machine.disk().crash(rng);
-  for (const auto& [path, content] : snapshot) machine.disk().put(path, content);
+  for (const auto& [path, file] : snapshot) machine.disk().put(path, file.content, file.id);
+}
+
+void roll_back_data(Machine& machine, VolumeSnapshot snapshot, SimRng& rng) {
+  const auto is_of_raft = [](const auto& file) {
+    return file.first.find("raft") != std::string::npos;
+  };
+  std::erase_if(snapshot, is_of_raft);
+  for (const auto& file : snapshot_volume(machine)) {
+    if (is_of_raft(file)) snapshot.insert(file);
+  }
+  roll_back_volume(machine, snapshot, rng);
 }
 
 void copy_volume(Machine& from, Machine& to, SimRng& rng) {
@@ -56,7 +74,7 @@ void copy_volume(Machine& from, Machine& to, SimRng& rng) {
     return std::pair(id.size(), id);
   };
   while (boots(to) <= boots(from)) to.disk().crash(rng);
-  for (const auto& [path, content] : snapshot_volume(from)) to.disk().put(path, content);
+  for (const auto& [path, file] : snapshot_volume(from)) to.disk().put(path, file.content, file.id);
 }
 
 std::string damage_volume(Machine& machine, SimRng& rng) {

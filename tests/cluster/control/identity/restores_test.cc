@@ -96,6 +96,17 @@ TEST_CASE("restores: doubtful voters wait for the intact one", "[control]") {
   cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
 }
 
+TEST_CASE("restores: unconfirmed voters wait ten seconds for the intact one", "[control]") {
+  fails_with("restore: an unconfirmed node votes after a second");
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  for (const size_t i : {0U, 1U}) cluster.world.node(i).config.is_unconfirmed = true;
+  cluster.restore();
+  cluster.world.advance_ms(9'900);
+  REQUIRE_FALSE(cluster.has_leader());
+  cluster.world.until([&] { return cluster.has_leader(); }, 1'000, "a leader");
+}
+
 TEST_CASE("restores: a restart during the wait keeps the doubt", "[control]") {
   fails_with("restore: a restart ends the doubt");
   SnapshottedVoters cluster;
