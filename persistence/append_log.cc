@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "persistence/paths.h"
 
@@ -18,20 +20,12 @@ constexpr uint64_t kSlowForNs = 1'000'000'000;
 // A larger write would be slow on any disk.
 constexpr uint64_t kInlineWriteBytesMax = uint64_t{4} << 20;
 
-// Under `always`, after a job: the next waits for the writers that were just answered as long as
-// they keep coming, looking every so often. Longer: who is slow to come back is waited for.
-// Shorter: less delay for who waits already when nobody comes. Both at most shares of what the job
-// took.
-constexpr uint64_t kHoldStepUs = 100;
-constexpr uint64_t kHoldStepShare = 4;
-// In the first one the replies may still be on their way out.
-constexpr unsigned kIdleSteps = 2;
-// In all.
-constexpr uint64_t kHoldMaxUs = 1'000;
-constexpr uint64_t kHoldMaxTimes = 2;
-
-// Fewer batches than that per job are not worth waiting for.
-constexpr uint64_t kHoldBatchesMin = 4;
+// A segment is prewritten for this many times the bytes that the run has logged. Larger: a node
+// that falls idle has written more zeros in vain. Smaller: more small files.
+constexpr uint64_t kPrewriteGrowth = 4;
+// With larger fsyncs, writing each byte twice costs more than the inode's update.
+constexpr uint64_t kPrewriteSyncBytesMax = uint64_t{256} << 10;
+constexpr uint64_t kSyncsAveraged = 8;
 
 // What was fsynced is said by the next frame, or if none comes for so long by a mark. Longer: rot
 // in the last writes passes for a torn tail for longer. Shorter: who writes now and then pays for
@@ -62,17 +56,24 @@ AppendLog::AppendLog(const Env& env, LogOwner& owner, Options options, const Sta
     : clock_(env.clock),
       timers_(env.timers),
       disk_(env.disk),
+      rng_(env.rng),
       owner_(owner),
       options_(std::move(options)),
       buffer_(start.end),
+      opened_at_(start.end),
+      submitted_(start.end),
       written_(start.end),
       synced_(start.end),
+      write_has_failed_(std::make_shared<bool>(false)),
+      spare_(disk_, join(options_.directory, kNextSegmentName)),
+      prewriting_helps_(disk_.overwrites_in_place(options_.directory)),
       retry_us_(kRetryMinUs) {}
 
 AppendLog::~AppendLog() {
-  for (const TimerId timer : {sync_timer_, late_timer_, retry_timer_, hold_timer_, mark_timer_}) {
+  for (const TimerId timer : {sync_timer_, retry_timer_, pace_timer_, mark_timer_}) {
     timers_.cancel(timer);
   }
+  for (const SyncPtr& sync : syncs_) timers_.cancel(sync->late_timer);
 }
 
 Status AppendLog::open_files(const Start& start) {
@@ -85,26 +86,38 @@ Status AppendLog::open_files(const Start& start) {
     segments_.push_back(std::move(segment));
   }
   if (segments_.empty() || start.needs_new_segment) return begin_segment();
+  buffer_.set_salt(written_, current().head.salt);
   return open_segment(disk_, current().path, current().files);
 }
 
 Status AppendLog::begin_segment() {
   if (!segments_.empty() && current().head.begin == written_) segments_.pop_back();
-  auto segment = std::make_shared<Segment>();
-  segment->head = {.begin = written_, .synced = written_, .sequence = ++last_sequence_};
-  segment->path = join(options_.directory, segment_name(written_));
+  SegmentPtr segment = make_segment(written_);
   segment->name_is_durable = true;
   segments_.push_back(segment);
-  const RewriteTask task{
-      .segment = std::move(segment), .directory = options_.directory, .bytes = {}, .replaced = {}};
+  RewriteTask task;
+  task.segment = std::move(segment);
+  task.directory = options_.directory;
   return task.run(disk_);
 }
 
-void AppendLog::submit(std::function<Status()> job,
-                       std::function<void(AppendLog&, const Status&)> done) {
-  disk_.submit(std::move(job), [self = self_.ref(), done = std::move(done)](const Status& status) {
-    if (AppendLog* const log = self.get()) done(*log, status);
-  });
+// The frames from `begin` on belong to the new segment.
+SegmentPtr AppendLog::make_segment(LogPosition begin) {
+  auto segment = std::make_shared<Segment>();
+  segment->head = {.begin = begin,
+                   .synced = synced_,
+                   .sequence = ++last_sequence_,
+                   .salt = make_salt(rng_.next())};
+  segment->path = join(options_.directory, segment_name(begin));
+  buffer_.set_salt(begin, segment->head.salt);
+  return segment;
+}
+
+void AppendLog::submit(Disk::LogJob job, std::function<void(AppendLog&, const Status&)> done) {
+  disk_.submit_log(std::move(job),
+                   [self = self_.ref(), done = std::move(done)](const Status& status) {
+                     if (AppendLog* const log = self.get()) done(*log, status);
+                   });
 }
 
 // --- writing ------------------------------------------------------------------------------------
@@ -118,23 +131,23 @@ void AppendLog::finish_turn() {
 void AppendLog::pump() {
   if (failed_) return;
   if (is_renewing_) {
-    if (!write_in_flight_ && !sync_in_flight_) rewrite();
+    if (!has_jobs()) rewrite();
     return;
   }
-  const bool has_bytes = written_ < buffer_.sealed();
+  if (!may_prewrite_) free_prewritten();
   if (options_.policy == SyncPolicy::always) {
-    if (has_bytes && !write_in_flight_ && !sync_in_flight_ && !is_held_back()) submit_write(true);
-  } else if (has_bytes && !write_in_flight_) {
+    write_and_sync();
+  } else if (written_ < buffer_.sealed() && written_ == submitted_) {
     const bool is_quick = slow_until_ns_ == 0 || clock_.monotonic_ns() >= slow_until_ns_;
     const bool is_small = distance(written_, buffer_.sealed()) <= kInlineWriteBytesMax;
-    if (is_quick && is_small && !sync_in_flight_) {
+    if (is_quick && is_small && syncs_.empty()) {
       write_inline();
     } else {
-      submit_write(false);
+      submit_write();
     }
   }
   if (failed_) return;
-  if (sync_is_due()) start_sync();
+  if (sync_is_due()) start_sync(written_, WriteTask());
   arm_sync_timer();
   arm_mark();
   prepare_segment();
@@ -161,87 +174,46 @@ void AppendLog::note_written(LogPosition to) {
   if (options_.end_mark != nullptr) options_.end_mark->advance(to);
 }
 
-void AppendLog::hold_back(uint64_t served) {
-  if (options_.policy != SyncPolicy::always || served < kHoldBatchesMin) return;
-  enough_at_ = batches_ + served;
-  hold_until_ns_ = clock_.monotonic_ns() +
-                   std::min(figures_.last_sync_us * kHoldMaxTimes, kHoldMaxUs) * kNsPerUs;
-  idle_steps_ = 0;
-  hold_on();
-}
-
-void AppendLog::hold_on() {
-  const uint64_t step_us = std::min(figures_.last_sync_us / kHoldStepShare, kHoldStepUs);
-  hold_timer_ = timers_.schedule(step_us, [this, seen = batches_] {
-    hold_timer_ = TimerId{0};
-    idle_steps_ = batches_ > seen ? 0 : idle_steps_ + 1;
-    if (idle_steps_ < kIdleSteps && clock_.monotonic_ns() < hold_until_ns_) return hold_on();
-    pump();
-  });
-}
-
-void AppendLog::end_hold() { timers_.cancel(std::exchange(hold_timer_, TimerId{0})); }
-
-bool AppendLog::is_held_back() const { return hold_timer_ != TimerId{0} && batches_ < enough_at_; }
-
-void AppendLog::submit_write(bool and_sync) {
-  struct Job {
-    WriteTask write;
-    SyncTask sync;
-  };
-
-  end_hold();
+void AppendLog::submit_write() {
   const LogPosition to = buffer_.sealed();
-  const uint64_t served = batches_ - std::exchange(batches_submitted_, batches_);
-  auto job = std::make_shared<Job>();
-  job->write = next_write();
+  auto task = std::make_shared<WriteTask>(next_write());
   write_in_flight_ = true;
-  if (and_sync) {
-    job->sync = next_sync(to);
-    begin_sync();
-  }
-  submit(
-      [job, &disk = disk_] {
-        Status status = job->write.run(disk);
-        return status ? job->sync.run(disk) : status;
-      },
-      [job, and_sync, to, served](AppendLog& log, const Status& status) {
-        job->write = WriteTask();  // its hold on the buffer's chunks
-        log.write_in_flight_ = false;
-        if (and_sync) log.end_sync();
-        if (!status) return log.fail(status.error());
-        log.note_written(to);
-        if (and_sync) {
-          log.note_synced(job->sync, to);
-          log.hold_back(served);
-        }
-        log.owner_.on_log_advanced();
-        log.pump();
-      });
+  submit({.write = [task, &disk = disk_] { return task->run(disk); }},
+         [task, to](AppendLog& log, const Status& status) {
+           *task = WriteTask();  // its hold on the buffer's chunks
+           log.write_in_flight_ = false;
+           if (!status) return log.fail(status.error());
+           log.note_written(to);
+           log.owner_.on_log_advanced();
+           log.pump();
+         });
 }
 
-// All that is sealed and not written; to a new segment if the last one is full and one is ready.
+// All that is sealed and in no job yet. It begins a new segment if one is ready, and either the
+// last one is full, or only the new one has prewritten space.
 WriteTask AppendLog::next_write() {
-  WriteTask task{.segment = {}, .prepared_path = {}, .at = written_, .bytes = {}};
-  task.bytes = std::move(inline_pieces_);
-  buffer_.pieces(written_, buffer_.sealed(), task.bytes);
-  const bool is_full = distance(current().head.begin, written_) >= options_.segment_bytes;
-  if (is_full && prepared_.writing != nullptr) {
-    auto segment = std::make_shared<Segment>();
-    segment->head = {.begin = written_, .synced = synced_, .sequence = ++last_sequence_};
-    segment->path = join(options_.directory, segment_name(written_));
-    segment->files = std::exchange(prepared_, SegmentFiles());
-    segments_.push_back(std::move(segment));
-    task.prepared_path = join(options_.directory, kNextSegmentName);
+  WriteTask task;
+  task.at = submitted_;
+  const bool is_better = spare_.bytes() > 0 && room_in_segment() == 0;
+  const bool has_frames = current().head.begin < submitted_ && submitted_ < buffer_.sealed();
+  if (spare_.is_ready() && has_frames && (is_better || is_segment_full())) {
+    if (is_better) QUORIS_REACHED("log: a prewritten segment begins");
+    segments_.push_back(make_segment(submitted_));
+    spare_.hand_over(current());
+    task.prepared_path = spare_.path();
   }
   task.segment = segments_.back();
+  task.bytes = std::move(inline_pieces_);
+  buffer_.pieces(submitted_, buffer_.sealed(), task.bytes);
+  submitted_ = buffer_.sealed();
   return task;
 }
 
 // --- syncing ------------------------------------------------------------------------------------
 
-AppendLog::Start AppendLog::stop() const {
+AppendLog::Start AppendLog::stop() {
   QUORIS_ASSERT(is_idle());
+  allow_prewriting(false);
   return written_segments();
 }
 
@@ -270,20 +242,44 @@ void AppendLog::set_memory_budget(uint64_t sync_bytes, uint64_t unsynced_max) {
   unsynced_max_ = unsynced_max;
 }
 
-SyncTask AppendLog::next_sync(LogPosition to) {
-  SyncTask task;
-  for (size_t i = 0; i < segments_.size(); ++i) {
-    const LogPosition end = i + 1 < segments_.size() ? segments_[i + 1]->head.begin : to;
-    if (end > synced_ && segments_[i]->head.begin < to) task.segments.push_back(segments_[i]);
+// Under `always`: starts a job for all that is in no fsync yet, as soon as the pacer lets it.
+void AppendLog::write_and_sync() {
+  if (write_in_flight_ || syncing() == buffer_.sealed()) return;
+  if (!syncs_.empty()) {
+    if (syncs_.size() >= pacer_.depth() || pace_timer_ != TimerId{0}) return;
+    const uint64_t since_us = (clock_.monotonic_ns() - syncs_.back()->began_ns) / kNsPerUs;
+    if (since_us < pacer_.spacing_us()) {
+      pace_timer_ = timers_.schedule(pacer_.spacing_us() - since_us, [this] {
+        pace_timer_ = TimerId{0};
+        pump();
+      });
+      return;
+    }
+    QUORIS_REACHED("log: fsyncs overlap");
   }
-  const auto is_new = [](const SegmentPtr& segment) { return !segment->name_is_durable; };
-  if (std::ranges::any_of(task.segments, is_new)) task.directory = options_.directory;
+  timers_.cancel(std::exchange(pace_timer_, TimerId{0}));
+  WriteTask write = next_write();
+  write.has_failed = write_has_failed_;
+  start_sync(submitted_, std::move(write));
+}
+
+// Leaves out the files and names that the fsyncs in flight cover.
+SyncTask AppendLog::next_sync(LogPosition to) {
+  const LogPosition from = syncing();
+  SyncTask task;
+  size_t first = segments_.size() - 1;
+  while (segments_[first]->head.begin > from) --first;
+  for (size_t i = first; i < segments_.size() && segments_[i]->head.begin < to; ++i) {
+    const Segment& segment = *segments_[i];
+    task.segments.push_back(segments_[i]);
+    if (!segment.name_is_durable && segment.head.begin >= from) task.directory = options_.directory;
+  }
+  task.descriptor = std::exchange(next_descriptor_, (next_descriptor_ + 1) % kSyncsMax);
   return task;
 }
 
 bool AppendLog::sync_is_due() const {
-  if (sync_in_flight_ || written_ == synced_) return false;
-  if (options_.policy == SyncPolicy::always) return !write_in_flight_;
+  if (options_.policy == SyncPolicy::always || !syncs_.empty() || written_ == synced_) return false;
   const bool is_never = options_.policy == SyncPolicy::never;
   const uint64_t bytes_max =
       std::min(is_never ? options_.kept_bytes : UINT64_MAX, options_.sync_bytes);
@@ -292,41 +288,75 @@ bool AppendLog::sync_is_due() const {
          clock_.monotonic_ns() >= next_sync_ns_;
 }
 
-// What was written may be synced beside further writes.
-void AppendLog::start_sync() {
-  const LogPosition to = written_;
-  auto task = std::make_shared<SyncTask>(next_sync(to));
-  begin_sync();
-  submit([task, &disk = disk_] { return task->run(disk); },
-         [task, to](AppendLog& log, const Status& status) {
-           log.end_sync();
-           if (!status) return log.fail(status.error());
-           log.note_synced(*task, to);
-           log.owner_.on_log_advanced();
-           log.pump();
-         });
+// `write` has no segment if all up to `to` is written already.
+void AppendLog::start_sync(LogPosition to, WriteTask write) {
+  bytes_per_sync_ =
+      (bytes_per_sync_ * (kSyncsAveraged - 1) + distance(syncing(), to)) / kSyncsAveraged;
+  SyncTask task = next_sync(to);
+  const SyncPtr sync = begin_sync(to);
+  sync->write = std::move(write);
+  sync->task = std::move(task);
+  Disk::LogJob job{.sync = [sync, &disk = disk_] { return sync->task.run(disk); }};
+  if (sync->write.segment != nullptr) {
+    job.write = [sync, &disk = disk_] { return sync->write.run(disk); };
+  }
+  submit(std::move(job),
+         [sync](AppendLog& log, const Status& status) { log.on_sync_done(*sync, status); });
 }
 
-void AppendLog::begin_sync() {
-  sync_in_flight_ = true;
-  sync_began_ns_ = clock_.monotonic_ns();
-  next_sync_ns_ = sync_began_ns_ + kUsPerSecond * kNsPerUs;
-  late_timer_ = timers_.schedule(kUsPerSecond, [this] { on_sync_late(); });
+AppendLog::SyncPtr AppendLog::begin_sync(LogPosition to) {
+  QUORIS_ASSERT(syncs_.size() < kSyncsMax);
+  auto sync = std::make_shared<Sync>();
+  sync->to = to;
+  sync->began_ns = clock_.monotonic_ns();
+  sync->began_alone = syncs_.empty();
+  sync->late_timer = timers_.schedule(kUsPerSecond, [this] { on_sync_late(); });
+  next_sync_ns_ = sync->began_ns + kUsPerSecond * kNsPerUs;
+  syncs_.push_back(sync);
+  return sync;
 }
 
 void AppendLog::on_sync_late() {
-  late_timer_ = TimerId{0};
-  sync_is_late_ = true;
-  held_at_ = written_;
+  if (!std::exchange(sync_is_late_, true)) held_at_ = written_;
   ++figures_.delayed_syncs;
 }
 
-void AppendLog::end_sync() {
-  sync_in_flight_ = false;
+void AppendLog::end_sync(Sync& sync) {
+  sync.is_done = true;
+  sync.write = WriteTask();  // its hold on the buffer's chunks
   sync_is_late_ = false;
-  timers_.cancel(std::exchange(late_timer_, TimerId{0}));
-  figures_.last_sync_us = (clock_.monotonic_ns() - sync_began_ns_) / kNsPerUs;
+  timers_.cancel(sync.late_timer);
+  figures_.last_sync_us = (clock_.monotonic_ns() - sync.began_ns) / kNsPerUs;
+  figures_.total_sync_us += figures_.last_sync_us;
   ++figures_.syncs;
+}
+
+void AppendLog::on_sync_done(Sync& sync, const Status& status) {
+  end_sync(sync);
+  if (&sync != syncs_.front().get()) QUORIS_REACHED("log: fsyncs end out of order");
+  const bool is_new_failure = !status && !sync.is_void;
+  if (status) {
+    pacer_.note(figures_.last_sync_us, sync.began_alone);
+  } else {
+    sync.is_void = true;
+    for (const SyncPtr& each : syncs_) {
+      if (QUORIS_PLANTED("log: an fsync counts behind a failed one")) break;
+      each->is_void = each->is_void || each->to > sync.to;
+    }
+  }
+  const LogPosition before = synced_;
+  if (status && !sync.is_void && QUORIS_PLANTED("log: an fsync counts before an earlier one")) {
+    synced_ = std::max(synced_, sync.to);
+  }
+  for (; !syncs_.empty() && syncs_.front()->is_done; syncs_.pop_front()) {
+    const Sync& first = *syncs_.front();
+    if (first.is_void) continue;
+    if (first.to > written_) note_written(first.to);
+    note_synced(first.task, first.to);
+  }
+  if (is_new_failure) fail(status.error());
+  if (synced_ != before) owner_.on_log_advanced();
+  pump();
 }
 
 void AppendLog::note_synced(const SyncTask& task, LogPosition to) {
@@ -334,14 +364,14 @@ void AppendLog::note_synced(const SyncTask& task, LogPosition to) {
   buffer_.release(to);
   for (const SegmentPtr& segment : task.segments) segment->name_is_durable = true;
   // From the newest on, up to those that are closed already.
-  for (size_t i = segments_.size() - 1; i-- > 0 && segments_[i]->files.syncing != nullptr;) {
+  for (size_t i = segments_.size() - 1; i-- > 0 && segments_[i]->files.writing != nullptr;) {
     if (segments_[i + 1]->head.begin <= to) segments_[i]->files = SegmentFiles();
   }
 }
 
 void AppendLog::arm_sync_timer() {
   const bool waits = options_.policy != SyncPolicy::always && written_ != synced_;
-  if (!waits || sync_in_flight_ || sync_timer_ != TimerId{0}) return;
+  if (!waits || !syncs_.empty() || sync_timer_ != TimerId{0}) return;
   if (options_.policy == SyncPolicy::never) {
     sync_timer_ = timers_.schedule(kWrittenOutAfterUs, [this] {
       sync_timer_ = TimerId{0};
@@ -360,20 +390,17 @@ void AppendLog::arm_sync_timer() {
 
 void AppendLog::request_sync() {
   sync_wanted_ = buffer_.sealed();
-  end_hold();
   pump();
 }
 
 void AppendLog::set_policy(SyncPolicy policy) {
   if (policy != options_.policy) timers_.cancel(std::exchange(sync_timer_, TimerId{0}));
   options_.policy = policy;
-  end_hold();
   pump();
 }
 
 bool AppendLog::is_idle() const {
-  return !failed_ && !is_renewing_ && synced_ == buffer_.sealed() && !write_in_flight_ &&
-         !sync_in_flight_;
+  return !failed_ && !is_renewing_ && synced_ == buffer_.sealed() && !has_jobs();
 }
 
 // Not under `never`: nobody would sync it.
@@ -392,24 +419,54 @@ void AppendLog::arm_mark() {
 
 // --- segments -----------------------------------------------------------------------------------
 
+uint64_t AppendLog::room_in_segment() const {
+  const Segment& segment = *segments_.back();
+  const uint64_t used = segment_offset(segment.head.begin, submitted_);
+  return segment.prewritten - std::min(segment.prewritten, used);
+}
+
+bool AppendLog::is_segment_full() const {
+  return distance(last_segment(), submitted_) >= options_.segment_bytes && room_in_segment() == 0;
+}
+
+uint64_t AppendLog::bytes_to_prewrite() const {
+  const uint64_t logged = distance(opened_at_, written_);
+  const bool helps = options_.policy == SyncPolicy::always && prewriting_helps_ &&
+                     logged >= options_.prewrite_after_bytes &&
+                     bytes_per_sync_ <= kPrewriteSyncBytesMax;
+  return helps && may_prewrite_ ? std::min(options_.segment_bytes, kPrewriteGrowth * logged) : 0;
+}
+
 // In good time, so that a full segment finds the next one ready and no turn waits for the file
 // system. If it fails the segment grows on, and some megabytes later it is tried again.
 void AppendLog::prepare_segment() {
-  const uint64_t size = distance(current().head.begin, written_);
-  const bool is_ready = is_preparing_ || prepared_.writing != nullptr;
-  if (is_ready || size < options_.segment_bytes / 2 || written_ < prepare_at_) return;
-  is_preparing_ = true;
-  auto files = std::make_shared<SegmentFiles>();
-  const std::string path = join(options_.directory, kNextSegmentName);
-  submit([files, path, &disk = disk_] { return create_segment(disk, path, *files); },
-         [files](AppendLog& log, const Status& status) {
-           log.is_preparing_ = false;
-           if (status) {
-             log.prepared_ = std::move(*files);
-           } else {
-             log.prepare_at_ = log.written_ + log.options_.segment_bytes / 8;
-           }
-         });
+  if (spare_.is_busy() && is_segment_full()) spare_.cut_short();
+  // The last segment has the spare's name until its first write has run.
+  if (spare_.is_busy() || spare_.is_ready() || written_ <= last_segment()) return;
+  if (spare_.take_failure()) prepare_at_ = written_ + options_.segment_bytes / 8;
+  const uint64_t bytes = bytes_to_prewrite();
+  const uint64_t size = bytes > 0 ? current().prewritten : options_.segment_bytes;
+  if (distance(last_segment(), written_) < size / 2 || written_ < prepare_at_) return;
+  spare_.prepare(bytes);
+}
+
+void AppendLog::set_segment_bytes(uint64_t bytes) {
+  if (std::exchange(options_.segment_bytes, bytes) <= bytes || failed_) return;
+  if (std::max(room_in_segment(), spare_.bytes()) > bytes) free_prewritten();
+  prepare_segment();
+}
+
+void AppendLog::allow_prewriting(bool is_allowed) {
+  may_prewrite_ = is_allowed;
+  if (!is_allowed) free_prewritten();
+}
+
+// While a job may be writing the segment, its space stays.
+void AppendLog::free_prewritten() {
+  if (spare_.is_prewritten()) spare_.discard();
+  if (room_in_segment() == 0 || written_ != submitted_ || write_in_flight_) return;
+  current().prewritten = 0;
+  static_cast<void>(current().files.writing->truncate(segment_offset(last_segment(), written_)));
 }
 
 std::vector<LogRange> AppendLog::release_before(LogPosition position) {
@@ -431,6 +488,7 @@ std::vector<LogRange> AppendLog::release_before(LogPosition position) {
 void AppendLog::fail(const Error& error) {
   figures_.last_error = error.message;
   ++figures_.failures;
+  spare_.cut_short();
   if (!failed_) {
     failed_ = true;
     retry_us_ = kRetryMinUs;
@@ -441,7 +499,7 @@ void AppendLog::fail(const Error& error) {
 
 void AppendLog::renew() {
   is_renewing_ = true;
-  prepared_ = SegmentFiles();
+  spare_.discard();
   pump();
 }
 
@@ -454,26 +512,28 @@ void AppendLog::arm_retry() {
 }
 
 void AppendLog::rewrite() {
-  if (write_in_flight_ || sync_in_flight_) return arm_retry();
+  if (has_jobs()) return arm_retry();
   const LogPosition to = buffer_.sealed();
   auto task = std::make_shared<RewriteTask>();
-  task->segment = std::make_shared<Segment>();
-  Segment& segment = *task->segment;
-  segment.head = {.begin = synced_, .synced = synced_, .sequence = ++last_sequence_};
-  segment.path = join(options_.directory, segment_name(synced_));
+  task->segment = make_segment(synced_);
   task->directory = options_.directory;
   buffer_.pieces(synced_, to, task->bytes);
   for (const SegmentPtr& each : segments_) {
     if (each->head.begin > synced_) task->replaced.push_back(each->path);
   }
+  if (room_in_segment() > 0) {
+    task->trimmed = segments_.back();
+    task->trim_at = segment_offset(last_segment(), submitted_);
+    current().prewritten = 0;
+  }
   write_in_flight_ = true;
-  begin_sync();
-  submit([task, &disk = disk_] { return task->run(disk); },
-         [task, to](AppendLog& log, const Status& status) {
+  submit({.write = [task, &disk = disk_] { return task->run(disk); }},
+         [task, sync = begin_sync(to)](AppendLog& log, const Status& status) {
            log.write_in_flight_ = false;
-           log.end_sync();
+           log.end_sync(*sync);
+           log.syncs_.clear();
            if (!status) return log.fail(status.error());
-           log.on_rewritten(task->segment, to);
+           log.on_rewritten(task->segment, sync->to);
          });
 }
 
@@ -483,6 +543,8 @@ void AppendLog::on_rewritten(const SegmentPtr& segment, LogPosition to) {
   }
   if (!segments_.empty()) segments_.back()->files = SegmentFiles();
   segments_.push_back(segment);
+  *write_has_failed_ = false;
+  submitted_ = to;
   note_written(to);
   note_synced({.segments = {segment}, .directory = {}}, to);
   is_renewing_ = false;
@@ -497,7 +559,9 @@ LogFigures AppendLog::figures() const {
   figures.unwritten = distance(written_, buffer_.sealed());
   figures.unsynced = distance(synced_, buffer_.sealed());
   figures.segments = segments_.size();
-  figures.sync_in_flight = sync_in_flight_;
+  figures.sync_depth = options_.policy == SyncPolicy::always ? pacer_.depth() : 1;
+  figures.prewritten = prewritten();
+  figures.sync_in_flight = !syncs_.empty();
   figures.failed = failed_;
   return figures;
 }

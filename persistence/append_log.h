@@ -2,10 +2,11 @@
 // when the disk is slow, full or broken.
 //
 // A turn's batches go into a buffer (LogBuffer) and are written when the turn ends: at once if
-// nothing is in flight and the disk was quick lately, else by a job of the pool, one at a time. A
-// job under `always` writes and syncs, so that one fsync serves all turns that passed meanwhile;
-// behind one that served several batches the next waits a moment for those writers to come again,
-// or they would go on in two groups, each with an fsync of its own.
+// nothing is in flight and the disk was quick lately, else by a job. Under `always` each job writes
+// and then syncs. Up to kSyncsMax jobs are in flight (SyncPacer); their writes run in order, so
+// that a kill leaves no hole, and only their fsyncs overlap. They take effect in order too, because
+// each syncs only the files of its own bytes. Once a run has written enough, its segments are
+// prewritten (SpareSegment), each larger than the last.
 // Under `every_second` a sync begins a second after the one before (sooner if much waits for it)
 // beside the writes; if it takes more than a second itself, acknowledged() stands still until it is
 // done, so that never more than two seconds' writes hang on it.
@@ -38,6 +39,8 @@
 #include "base/weak_self.h"
 #include "persistence/end_mark.h"
 #include "persistence/log_tasks.h"
+#include "persistence/spare_segment.h"
+#include "persistence/sync_pacer.h"
 
 namespace quoris::persistence {
 
@@ -65,6 +68,9 @@ struct LogFigures {
   uint64_t syncs = 0;
   uint64_t delayed_syncs = 0;  // that took more than a second
   uint64_t last_sync_us = 0;   // how long it took, as the reactor saw it
+  uint64_t total_sync_us = 0;
+  uint64_t sync_depth = 0;  // how many may be in flight
+  uint64_t prewritten = 0;
   uint64_t failures = 0;
   bool sync_in_flight = false;
   bool failed = false;     // now
@@ -84,6 +90,8 @@ class AppendLog {
     uint64_t sync_bytes = uint64_t{32} << 20;
     // The same limit under `never`, where nothing else begins a sync for a long time.
     uint64_t kept_bytes = uint64_t{8} << 20;
+    // A run that has logged less prewrites nothing. Smaller: nearly idle nodes write more zeros.
+    uint64_t prewrite_after_bytes = uint64_t{32} << 10;
     // Follows written(). It may be null, and must outlive the log.
     EndMark* end_mark = nullptr;
   };
@@ -153,9 +161,7 @@ class AppendLog {
   [[nodiscard]] bool is_idle() const;
 
   // The disk fails, and until the next attempt no job uses a file.
-  [[nodiscard]] bool is_stuck() const {
-    return failed_ && !write_in_flight_ && !sync_in_flight_ && !is_preparing_;
-  }
+  [[nodiscard]] bool is_stuck() const { return failed_ && !has_jobs() && !spare_.is_busy(); }
 
   // Starts an fsync once `sync_bytes` are unsynced, and keeps acknowledged() within `unsynced_max`
   // of synced(), which slows writers down to the speed of the disk. acknowledged() may have grown
@@ -170,8 +176,8 @@ class AppendLog {
   // Hands over the segments that end before `position`. The caller removes their files.
   [[nodiscard]] std::vector<LogRange> release_before(LogPosition position);
 
-  // What open() goes on with later. REQUIRES: is_idle().
-  [[nodiscard]] Start stop() const;
+  // Frees the prewritten space, and returns what open() goes on with later. REQUIRES: is_idle().
+  [[nodiscard]] Start stop();
 
   // Returns the segments that must have files now, and how far they are written. While the log is
   // being rewritten, it returns none.
@@ -190,42 +196,67 @@ class AppendLog {
   [[nodiscard]] LogPosition last_segment() const { return segments_.back()->head.begin; }
 
   // Changes Options::segment_bytes, also for the segment that is being written.
-  void set_segment_bytes(uint64_t bytes) {
-    if (std::exchange(options_.segment_bytes, bytes) > bytes && !failed_) prepare_segment();
-  }
+  void set_segment_bytes(uint64_t bytes);
+
+  // With false, frees the prewritten space and prewrites no more. That may block.
+  void allow_prewriting(bool is_allowed);
+
+  // Returns the disk space that holds zeros for future frames.
+  [[nodiscard]] uint64_t prewritten() const { return room_in_segment() + spare_.bytes(); }
 
   [[nodiscard]] LogFigures figures() const;
 
  private:
+  // An fsync in flight, with the write that precedes it under `always`.
+  struct Sync {
+    WriteTask write;
+    SyncTask task;
+    LogPosition to{0};
+    uint64_t began_ns = 0;
+    TimerId late_timer{0};
+    bool began_alone = false;
+    bool is_done = false;
+    bool is_void = false;  // it has failed, or an earlier one has
+  };
+
+  using SyncPtr = std::shared_ptr<Sync>;  // shared with its job, which may outlive the log
+
   AppendLog(const Env& env, LogOwner& owner, Options options, const Start& start);
 
   [[nodiscard]] Status open_files(const Start& start);
   [[nodiscard]] Status begin_segment();
+  [[nodiscard]] SegmentPtr make_segment(LogPosition begin);
 
   void pump();
   void write_inline();
   void note_written(LogPosition to);
-  void submit_write(bool and_sync);
+  void submit_write();
   [[nodiscard]] WriteTask next_write();
 
-  void hold_back(uint64_t served);
-  void hold_on();
-  void end_hold();
-  [[nodiscard]] bool is_held_back() const;
+  [[nodiscard]] bool has_jobs() const { return write_in_flight_ || !syncs_.empty(); }
 
+  // The position that is durable once the fsyncs in flight have succeeded.
+  [[nodiscard]] LogPosition syncing() const { return syncs_.empty() ? synced_ : syncs_.back()->to; }
+
+  void write_and_sync();
   [[nodiscard]] bool sync_is_due() const;
   [[nodiscard]] SyncTask next_sync(LogPosition to);
-  void start_sync();
-  void begin_sync();
-  void end_sync();
+  void start_sync(LogPosition to, WriteTask write);
+  [[nodiscard]] SyncPtr begin_sync(LogPosition to);
+  void end_sync(Sync& sync);
   void on_sync_late();
+  void on_sync_done(Sync& sync, const Status& status);
   void note_synced(const SyncTask& task, LogPosition to);
   void arm_sync_timer();
 
   [[nodiscard]] bool wants_mark() const;
   void arm_mark();
 
+  [[nodiscard]] uint64_t room_in_segment() const;
+  [[nodiscard]] bool is_segment_full() const;
+  [[nodiscard]] uint64_t bytes_to_prewrite() const;
   void prepare_segment();
+  void free_prewritten();
 
   void fail(const Error& error);
   void arm_retry();
@@ -233,16 +264,19 @@ class AppendLog {
   void on_rewritten(const SegmentPtr& segment, LogPosition to);
 
   // `done` is not called once this is gone.
-  void submit(std::function<Status()> job, std::function<void(AppendLog&, const Status&)> done);
+  void submit(Disk::LogJob job, std::function<void(AppendLog&, const Status&)> done);
 
   [[nodiscard]] Segment& current() { return *segments_.back(); }
 
   Clock& clock_;
   Timers& timers_;
   Disk& disk_;
+  Rng& rng_;
   LogOwner& owner_;
   Options options_;
   LogBuffer buffer_;
+  LogPosition opened_at_;
+  LogPosition submitted_;  // the end of what is written, or is in a job
   LogPosition written_;
   LogPosition synced_;
   LogPosition sync_wanted_{0};       // request_sync()
@@ -252,28 +286,28 @@ class AppendLog {
   std::deque<SegmentPtr> segments_;
   uint64_t last_sequence_ = 0;
 
-  bool write_in_flight_ = false;
-  bool sync_in_flight_ = false;
+  std::deque<SyncPtr> syncs_;  // in flight, or done before an earlier one
+  size_t next_descriptor_ = 0;
+  SyncPacer pacer_;
+  std::shared_ptr<bool> write_has_failed_;  // for WriteTask::has_failed
+
+  bool write_in_flight_ = false;  // other than those of syncs_
   bool is_renewing_ = false;
   bool sync_is_late_ = false;
   bool failed_ = false;
   uint64_t slow_until_ns_ = 0;
-  uint64_t sync_began_ns_ = 0;
   uint64_t next_sync_ns_ = 0;  // under every_second not before this
 
   uint64_t batches_ = 0;  // appended
-  uint64_t batches_submitted_ = 0;
-  uint64_t enough_at_ = 0;  // so many of them end the wait
-  uint64_t hold_until_ns_ = 0;
-  unsigned idle_steps_ = 0;
-  TimerId hold_timer_{0};  // under always: the next job waits for more batches
 
-  SegmentFiles prepared_;
-  bool is_preparing_ = false;
-  LogPosition prepare_at_{0};  // not before this
+  SpareSegment spare_;
+  LogPosition prepare_at_{0};    // not before this
+  uint64_t bytes_per_sync_ = 0;  // a moving average
+  bool prewriting_helps_;        // on this file system
+  bool may_prewrite_ = true;
 
   TimerId sync_timer_{0};
-  TimerId late_timer_{0};
+  TimerId pace_timer_{0};
   TimerId retry_timer_{0};
   TimerId mark_timer_{0};
   uint64_t retry_us_ = 0;

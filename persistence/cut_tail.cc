@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view kCutPrefix = "cut-";
 constexpr std::string_view kCutSuffix = ".qlog";
 constexpr size_t kCutDigits = 20;
+constexpr uint64_t kCutCopyBytes = uint64_t{4} << 20;
 
 std::optional<uint64_t> parse_padded(std::string_view digits) {
   if (digits.empty()) return std::nullopt;
@@ -29,11 +30,34 @@ std::vector<LogFile> files_past(const LogFiles& files, LogPosition end) {
   }
   for (const HeadlessFile& file : files.headless) {
     if (file.begin < end || file.size <= kSegmentHeadSize) continue;
-    past.push_back({.head = {.begin = file.begin},
-                    .name = file.name,
-                    .end = file.begin + (file.size - kSegmentHeadSize)});
+    past.push_back(file.as_log_file());
   }
   return past;
+}
+
+// Writes what `from` holds between the beginning and the end of `to` to its place in `out`.
+Status copy_log_bytes(Disk& disk, const std::string& directory, const LogFile& from,
+                      const LogFile& to, File& out) {
+  LogPosition at = std::max(from.head.begin, to.head.begin);
+  const LogPosition end = std::min(from.end, to.end);
+  if (at >= end) return ok();
+  const std::string path = join(directory, from.name);
+  const auto in = disk.open(path, Disk::Open::read);
+  if (!in) return in.error();
+  std::vector<char> buffer(std::min(kCutCopyBytes, distance(at, end)));
+  while (at < end) {
+    const uint64_t wanted = std::min<uint64_t>(buffer.size(), distance(at, end));
+    const Result<size_t> read =
+        (*in)->read_at(segment_offset(from.head.begin, at), {buffer.data(), wanted});
+    if (!read) return read.error();
+    if (*read != wanted)
+      return Error{Errc::io, path + ": the file was truncated while it was being read"};
+    const std::string_view piece(buffer.data(), wanted);
+    Status written = out.write_at(segment_offset(to.head.begin, at), {&piece, 1});
+    if (!written) return written;
+    at = at + wanted;
+  }
+  return ok();
 }
 
 Status copy_cut(Disk& disk, const std::string& directory, const std::vector<LogFile>& from,
@@ -87,7 +111,8 @@ Result<std::string> keep_cut(Disk& disk, const LogFiles& files, LogPosition end)
   for (const CutFile& each : *there) {
     if (each.begin == end) cut.number = each.number + 1;
   }
-  LogFile to{.head = {.begin = end, .synced = end, .sequence = 1}, .name = cut_name(cut)};
+  LogFile to{.head = {.begin = end, .synced = end, .sequence = 1, .salt = kAnySalt},
+             .name = cut_name(cut)};
   for (const LogFile& file : past) to.end = std::max(to.end, file.end);
   // A reader finds damage, and what follows, not a torn tail again.
   to.head.synced = to.end;

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/planted.h"
 
 namespace quoris::persistence {
 
@@ -49,8 +50,14 @@ void seal_frame(char* frame, size_t payload, const FrameSeal& seal) {
       behind_exactly < kFarBehind ? static_cast<uint32_t>(behind_exactly) : kFarBehind;
   std::memcpy(frame + kSizeAt, &size_and_head, sizeof size_and_head);
   std::memcpy(frame + kBehindAt, &behind, sizeof behind);
-  const uint64_t sum = checksum(frame, payload, seal.at);
+  const uint64_t sum = checksum(frame, payload, seal.at) ^ seal.salt;
   std::memcpy(frame, &sum, sizeof sum);
+}
+
+size_t resalt_frame(char* header, uint32_t old_salt, uint32_t new_salt) {
+  const uint64_t sum = load<uint64_t>(header) ^ old_salt ^ new_salt;
+  std::memcpy(header, &sum, sizeof sum);
+  return kFrameHeaderSize + payload_size(load<uint32_t>(header + kSizeAt));
 }
 
 bool may_be_frame(std::string_view bytes, FrameType type) {
@@ -60,7 +67,7 @@ bool may_be_frame(std::string_view bytes, FrameType type) {
          payload_size(size_and_head) <= bytes.size() - kFrameHeaderSize;
 }
 
-FrameState read_frame(std::string_view bytes, LogPosition at, Frame& frame) {
+FrameState read_frame(std::string_view bytes, LogPosition at, Frame& frame, uint32_t salt) {
   if (bytes.size() < kFrameHeaderSize) return FrameState::cut_short;
   const auto size_and_head = load<uint32_t>(bytes.data() + kSizeAt);
   const size_t payload = payload_size(size_and_head);
@@ -69,7 +76,12 @@ FrameState read_frame(std::string_view bytes, LogPosition at, Frame& frame) {
   if (payload > kFramePayloadMax || (head & kTypeMask) == 0) return FrameState::bad;
   if (behind != kFarBehind && behind > raw(at)) return FrameState::bad;
   if (bytes.size() - kFrameHeaderSize < payload) return FrameState::cut_short;
-  if (load<uint64_t>(bytes.data()) != checksum(bytes.data(), payload, at)) return FrameState::bad;
+  const uint64_t found = load<uint64_t>(bytes.data()) ^ checksum(bytes.data(), payload, at);
+  if (found != salt) {
+    const bool takes_any = salt == kAnySalt || QUORIS_PLANTED("log: checksums ignore the segment");
+    if (!takes_any || found > kAnySalt) return FrameState::bad;
+  }
+  frame.salt = static_cast<uint32_t>(found);
   frame.type = static_cast<FrameType>(head & kTypeMask);
   frame.part = {.begins_earlier = (head & kBeginsEarlier) != 0,
                 .continues = (head & kContinues) != 0};

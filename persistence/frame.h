@@ -1,7 +1,7 @@
 // Frame: the unit in which the log and the snapshot are written and verified.
 //
 // Layout, little-endian:
-//   8  checksum: XXH3-64 of all that follows it, seeded with the frame's position
+//   8  checksum: XXH3-64 of all that follows it, seeded with the frame's position, XOR the salt
 //   3  size of the payload
 //   1  type (low 6 bits), `continues` (0x40), `begins_earlier` (0x80)
 //   4  how far before the frame's own position lay the one up to which the log was known to be
@@ -9,7 +9,9 @@
 //   n  payload
 // The seed makes a frame good at its own place only: what stands elsewhere in the file, or was
 // left there by another life of it, is no frame. In the log a position is a LogPosition, in any
-// other file the offset in it.
+// other file the offset in it. The salt makes it good in its own segment only
+// (persistence/segment.h); in other files it is 0. The salt is applied last, so that a frame can
+// move to another segment without being hashed again.
 //
 // What doesn't fit into one frame goes in parts: all but the last say `continues`, all but the
 // first `begins_earlier`. Reading is all or nothing, over all parts.
@@ -52,6 +54,9 @@ inline constexpr size_t kFrameMax = kFrameHeaderSize + kFramePayloadMax;
 
 inline constexpr uint32_t kFarBehind = std::numeric_limits<uint32_t>::max();
 
+// Accepts the frames of all segments, for a file whose salt is unknown. 32 bits are still checked.
+inline constexpr uint32_t kAnySalt = std::numeric_limits<uint32_t>::max();
+
 // Which part of something larger a frame is; both false: all of it.
 struct FramePart {
   bool begins_earlier = false;
@@ -67,15 +72,20 @@ struct FrameSeal {
   FramePart part = {};
   LogPosition at{0};
   LogPosition synced{0};
+  uint32_t salt = 0;
 };
 
 void seal_frame(char* frame, size_t payload, const FrameSeal& seal);
+
+// Replaces the salt of a sealed frame, and returns the frame's size. Only the header is accessed.
+size_t resalt_frame(char* header, uint32_t old_salt, uint32_t new_salt);
 
 struct Frame {
   FrameType type = FrameType::mutations;
   FramePart part = {};
   LogPosition synced{0};     // 0 too if the frame doesn't say
   std::string_view payload;  // into the bytes that were read
+  uint32_t salt = 0;
 
   [[nodiscard]] size_t size() const { return kFrameHeaderSize + payload.size(); }
 };
@@ -88,7 +98,8 @@ enum class FrameState : uint8_t {
 
 // The frame at the beginning of `bytes`, which stand at `at`. Sets `frame` only if it is good.
 // Types that this version doesn't know are good frames, too.
-[[nodiscard]] FrameState read_frame(std::string_view bytes, LogPosition at, Frame& frame);
+[[nodiscard]] FrameState read_frame(std::string_view bytes, LogPosition at, Frame& frame,
+                                    uint32_t salt = 0);
 
 // Cheaply: false if the bytes can't begin a good frame of this type. For searching.
 [[nodiscard]] bool may_be_frame(std::string_view bytes, FrameType type);

@@ -78,7 +78,8 @@ void LogBuffer::append_shared(const SharedBytes& payload) {
                {.part = {.begins_earlier = offset > 0,
                          .continues = offset + part.size() < payload->size()},
                 .at = sealed_,
-                .synced = synced_});
+                .synced = synced_,
+                .salt = salts_.back().value});
     auto header = std::make_shared<Chunk>(kFrameHeaderSize);
     std::memcpy(header->data(), frame.data(), kFrameHeaderSize);
     add_sealed(std::move(header));
@@ -111,6 +112,22 @@ void LogBuffer::mark(LogPosition synced) {
   batches_end_ = batches_end;
 }
 
+// A header never spans two chunks, and never lies in a shared one.
+void LogBuffer::set_salt(LogPosition from, uint32_t salt) {
+  QUORIS_ASSERT(released_ <= from && from <= sealed_);
+  LogPosition at = from;
+  size_t old = 0;
+  for (const ChunkPtr& chunk : chunks_) {
+    while (at < chunk->end()) {
+      while (old + 1 < salts_.size() && salts_[old + 1].from <= at) ++old;
+      at = at + resalt_frame(chunk->data() + distance(chunk->begin(), at), salts_[old].value, salt);
+    }
+  }
+  QUORIS_ASSERT(at == sealed_);
+  std::erase_if(salts_, [from](const Salt& each) { return each.from >= from; });
+  salts_.push_back({.from = from, .value = salt});
+}
+
 void LogBuffer::begin_frame(size_t room_wanted) {
   if (frame_ != nullptr) seal_open_frame();
   const size_t wanted = kFrameHeaderSize + room_wanted;
@@ -137,7 +154,7 @@ void LogBuffer::add_chunk(size_t capacity) {
 
 void LogBuffer::seal_open_frame() {
   const auto payload = static_cast<size_t>(write_ - frame_) - kFrameHeaderSize;
-  seal_frame(frame_, payload, {.at = sealed_, .synced = synced_});
+  seal_frame(frame_, payload, {.at = sealed_, .synced = synced_, .salt = salts_.back().value});
   const auto size = static_cast<size_t>(write_ - frame_);
   chunks_.back()->grow(size);
   sealed_ = sealed_ + size;
@@ -162,6 +179,7 @@ void LogBuffer::pieces(LogPosition from, LogPosition to, Pieces& out) const {
 void LogBuffer::release(LogPosition to) {
   QUORIS_ASSERT(released_ <= to && to <= sealed_);
   released_ = to;
+  while (salts_.size() > 1 && salts_[1].from <= to) salts_.erase(salts_.begin());
   while (!largest_.empty() && largest_.front().end <= to) largest_.pop_front();
   while (!chunks_.empty() && chunks_.front()->end() <= to) {
     ChunkPtr& front = chunks_.front();

@@ -3,8 +3,9 @@
 //
 // Batches are encoded behind each other into a frame, which is sealed when the turn ends; only
 // then do its bytes have a place in the log. They are kept until release(): what a failed write or
-// fsync may have lost is written once more from here. Sealed bytes never move or change, so a job
-// on another thread may write them while more are added; it holds the chunks they lie in.
+// fsync may have lost is written once more from here. Sealed bytes never move, and only
+// set_salt() changes them. So a job on another thread may write them while more are added; it holds
+// the chunks they lie in.
 //
 // No allocation per mutation; a chunk per kChunkBytes, a few of which are used again.
 // Limit: the owner's duty, by retained().
@@ -58,6 +59,10 @@ class LogBuffer {
   // finish_turn().
   void mark(LogPosition synced);
 
+  // Gives the frames from `from` on, also future ones, the salt of the segment that they go to.
+  // REQUIRES: a frame begins at `from`, or it is sealed(); no job uses the bytes from there on.
+  void set_salt(LogPosition from, uint32_t salt);
+
   // No batch stands at or past the position that the last frame names as fsynced, nor waits for
   // finish_turn(): a mark would say nothing that counts.
   [[nodiscard]] bool is_marked() const { return said_ >= batches_end_ || frame_ != nullptr; }
@@ -90,6 +95,11 @@ class LogBuffer {
     uint64_t bytes = 0;
   };
 
+  struct Salt {
+    LogPosition from{0};
+    uint32_t value = 0;
+  };
+
   void begin_frame(size_t room);
   void add_chunk(size_t capacity);
   void drop_first_chunk();
@@ -100,7 +110,8 @@ class LogBuffer {
 
   std::deque<ChunkPtr> chunks_;
   std::vector<ChunkPtr> spare_;
-  std::deque<LargeBatch> largest_;  // the retained batches that are larger than all later ones
+  std::deque<LargeBatch> largest_;   // the retained batches that are larger than all later ones
+  std::vector<Salt> salts_{Salt()};  // of the retained frames, ascending; never empty
   uint64_t memory_ = 0;
   MutationEncoder encoder_;
   LogPosition released_;

@@ -95,7 +95,7 @@ LogCursor::Step LogCursor::next(Frame& frame) {
     if (const Step step = at_end_of_file(); step != Step::frame) return step;
   }
   if (!fill()) return Step::failed;
-  switch (read_frame(ahead(), at_, frame)) {
+  switch (read_frame(ahead(), at_, frame, current().head.salt)) {
     case FrameState::good:
       at_ = at_ + frame.size();
       return Step::frame;
@@ -115,9 +115,16 @@ LogCursor::Step LogCursor::find_good(LogPosition position) {
   for (;;) {
     for (; at_ < current().end; at_ = at_ + 1) {
       if (!fill()) return Step::failed;
-      if (!may_be_frame(ahead(), FrameType::mutations)) continue;
+      if (!may_be_frame(ahead(), FrameType::mutations)) {
+        // No header consists of zeros.
+        const size_t zeros = std::min(ahead().find_first_not_of('\0'), ahead().size());
+        if (zeros > kFrameHeaderSize) at_ = at_ + (zeros - kFrameHeaderSize);
+        continue;
+      }
       Frame frame;
-      if (read_frame(ahead(), at_, frame) == FrameState::good) return Step::frame;
+      if (read_frame(ahead(), at_, frame, current().head.salt) == FrameState::good) {
+        return Step::frame;
+      }
     }
     if (is_last()) return Step::end;
     at_ = files_.chain[index_ + 1].head.begin;

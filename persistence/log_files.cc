@@ -6,13 +6,119 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hash.h"
+#include "base/planted.h"
+#include "persistence/log_cursor.h"
 #include "persistence/paths.h"
 
 namespace quoris::persistence {
 
 namespace {
 
-constexpr uint64_t kCopyBytes = uint64_t{4} << 20;
+constexpr size_t kCopyBytes = size_t{4} << 20;
+constexpr uint64_t kZeroSearchBytes = uint64_t{64} << 10;
+
+// Returns the offset behind the last byte before `size` that is not zero.
+Result<uint64_t> size_without_zeros(Disk& disk, const std::string& path, uint64_t size) {
+  const auto file = disk.open(path, Disk::Open::read);
+  if (!file) return file.error();
+  const std::string zeros(std::min(size, kZeroSearchBytes), '\0');
+  std::string buffer = zeros;
+  while (size > 0) {
+    const uint64_t wanted = std::min<uint64_t>(size, buffer.size());
+    size -= wanted;
+    const Result<size_t> read = (*file)->read_at(size, {buffer.data(), wanted});
+    if (!read) return read.error();
+    const std::string_view bytes(buffer.data(), *read);
+    if (!zeros.starts_with(bytes)) return size + bytes.find_last_not_of('\0') + 1;
+  }
+  return uint64_t{0};
+}
+
+// Moves `file.end` before the trailing zeros, except those that belong to a good frame. Zeros with
+// other bytes behind them are a hole, and stay. Replaces kAnySalt with the first good frame's salt.
+Status drop_trailing_zeros(Disk& disk, const std::string& directory, LogFile& file) {
+  const LogPosition begin = file.head.begin;
+  const Result<uint64_t> size =
+      size_without_zeros(disk, join(directory, file.name), segment_offset(begin, file.end));
+  if (!size) return size.error();
+  const LogPosition used = begin + (*size - std::min<uint64_t>(*size, kSegmentHeadSize));
+  if (used == file.end && file.head.salt != kAnySalt) return ok();
+  LogFiles alone;
+  alone.directory = directory;
+  alone.chain.push_back(file);
+  alone.chain.back().end = std::min(file.end, used + kFrameMax);
+  file.end = used;
+  LogCursor cursor(disk, alone);
+  cursor.seek(begin);
+  for (LogCursor::Step step{}; step != LogCursor::Step::end && cursor.at() < used;) {
+    Frame frame;
+    step = cursor.next(frame);
+    if (step == LogCursor::Step::frame) {
+      file.end = std::max(used, cursor.at());
+      if (file.head.salt == kAnySalt) file.head.salt = frame.salt;
+    } else if (step == LogCursor::Step::fault) {
+      if (QUORIS_PLANTED("log: the first zeros are taken for the end")) {
+        file.end = cursor.at();
+        break;
+      }
+      step = cursor.find_good(cursor.at() + 1);
+    }
+    if (step == LogCursor::Step::failed) return cursor.error();
+  }
+  return ok();
+}
+
+Status drop_trailing_zeros(Disk& disk, LogFiles& files) {
+  for (size_t i = 0; i < files.chain.size(); ++i) {
+    LogFile& file = files.chain[i];
+    const bool is_full =
+        i + 1 < files.chain.size() &&
+        file.size == segment_offset(file.head.begin, files.chain[i + 1].head.begin);
+    if (is_full) continue;
+    if (Status dropped = drop_trailing_zeros(disk, files.directory, file); !dropped) return dropped;
+  }
+  for (HeadlessFile& file : files.headless) {
+    if (file.size <= kSegmentHeadSize) continue;
+    LogFile frames = file.as_log_file();
+    if (Status dropped = drop_trailing_zeros(disk, files.directory, frames); !dropped)
+      return dropped;
+    file.size = segment_offset(file.begin, frames.end);
+    if (frames.head.salt != kAnySalt) file.salt = frames.head.salt;
+  }
+  return ok();
+}
+
+// Writes the frames that `to` is to hold to its file `out`, with its salt.
+Status copy_frames(Disk& disk, const LogFiles& files, const LogFile& to, File& out) {
+  if (to.head.begin == to.end) return ok();
+  LogCursor cursor(disk, files);
+  cursor.seek(to.head.begin);
+  std::string bytes;
+  while (cursor.at() < to.end) {
+    const LogPosition at = cursor.at();
+    Frame frame;
+    const LogCursor::Step step = cursor.next(frame);
+    if (step == LogCursor::Step::failed) return cursor.error();
+    if (step != LogCursor::Step::frame) {
+      return Error{Errc::io, join(files.directory, cursor.place(at, {}).file) +
+                                 ": the file changed while it was being read"};
+    }
+    bytes.append(kFrameHeaderSize, '\0').append(frame.payload);
+    seal_frame(bytes.data() + bytes.size() - frame.size(), frame.payload.size(),
+               {.type = frame.type,
+                .part = frame.part,
+                .at = at,
+                .synced = frame.synced,
+                .salt = to.head.salt});
+    if (bytes.size() < kCopyBytes && cursor.at() < to.end) continue;
+    const std::string_view piece = bytes;
+    const uint64_t offset = segment_offset(to.head.begin, cursor.at()) - piece.size();
+    if (Status written = out.write_at(offset, {&piece, 1}); !written) return written;
+    bytes.clear();
+  }
+  return ok();
+}
 
 // In the order of their sequence: each takes the place of what stands at or past its beginning.
 void chain_up(std::vector<LogFile> found, LogFiles& files) {
@@ -34,7 +140,8 @@ void chain_up(std::vector<LogFile> found, LogFiles& files) {
 Status copy_tail(Disk& disk, LogFiles& files, LogPosition from, LogPosition end) {
   uint64_t sequence = 0;
   for (const LogFile& file : files.chain) sequence = std::max(sequence, file.head.sequence);
-  LogFile copy{.head = {.begin = from, .synced = from, .sequence = sequence + 1},
+  const uint32_t salt = make_salt(mix_bits((sequence << 32) + files.chain.back().head.salt));
+  LogFile copy{.head = {.begin = from, .synced = from, .sequence = sequence + 1, .salt = salt},
                .name = segment_name(from),
                .end = end,
                .size = segment_offset(from, end)};
@@ -43,10 +150,7 @@ Status copy_tail(Disk& disk, LogFiles& files, LogPosition from, LogPosition end)
   const auto out = disk.open(path, Disk::Open::create);
   if (!out) return out.error();
   if (Status begun = write_segment_head(**out, copy.head); !begun) return begun;
-  for (const LogFile& file : files.chain) {
-    if (Status copied = copy_log_bytes(disk, files.directory, file, copy, **out); !copied)
-      return copied;
-  }
+  if (Status copied = copy_frames(disk, files, copy, **out); !copied) return copied;
   if (Status durable = (*out)->sync(); !durable) return durable;
   if (Status named = disk.rename(path, join(files.directory, copy.name)); !named) return named;
   // It has taken the place of a file of the same name, if there was one.
@@ -116,10 +220,12 @@ Result<LogFiles> find_log_files(Disk& disk, const std::string& directory) {
            .problem = head ? "its header has the wrong position" : head.error().message,
            .is_unfinished = !head && is_unfinished_head({bytes.data(), *read}, *begin)});
     } else {
-      found.push_back({.head = *head, .name = name, .end = *begin + (*size - kSegmentHeadSize)});
+      found.push_back(
+          {.head = *head, .name = name, .end = *begin + (*size - kSegmentHeadSize), .size = *size});
     }
   }
   chain_up(std::move(found), files);
+  if (const Status dropped = drop_trailing_zeros(disk, files); !dropped) return dropped.error();
   return files;
 }
 
@@ -155,32 +261,13 @@ uint64_t bytes_past(const LogFiles& files, LogPosition position) {
   return bytes;
 }
 
-Status copy_log_bytes(Disk& disk, const std::string& directory, const LogFile& from,
-                      const LogFile& to, File& out) {
-  LogPosition at = std::max(from.head.begin, to.head.begin);
-  const LogPosition end = std::min(from.end, to.end);
-  if (at >= end) return ok();
-  const std::string path = join(directory, from.name);
-  const auto in = disk.open(path, Disk::Open::read);
-  if (!in) return in.error();
-  std::vector<char> buffer(std::min(kCopyBytes, distance(at, end)));
-  while (at < end) {
-    const uint64_t wanted = std::min<uint64_t>(buffer.size(), distance(at, end));
-    const Result<size_t> read =
-        (*in)->read_at(segment_offset(from.head.begin, at), {buffer.data(), wanted});
-    if (!read) return read.error();
-    if (*read != wanted)
-      return Error{Errc::io, path + ": the file was truncated while it was being read"};
-    const std::string_view piece(buffer.data(), wanted);
-    Status written = out.write_at(segment_offset(to.head.begin, at), {&piece, 1});
-    if (!written) return written;
-    at = at + wanted;
-  }
-  return ok();
-}
-
-Status settle_log(Disk& disk, LogFiles& files, LogPosition synced, LogPosition end) {
-  const bool is_settled = files.chain.empty() || files.chain.back().end <= synced;
+Status settle_log(Disk& disk, LogFiles& files, LogPosition synced, LogPosition end,
+                  bool ended_cleanly) {
+  const bool may_continue =
+      ended_cleanly || QUORIS_PLANTED("log: a segment is continued after an unclean end");
+  const bool is_settled =
+      files.chain.empty() ||
+      (may_continue && files.chain.back().head.salt != 0 && files.chain.back().end <= synced);
   if (!is_settled) {
     if (Status copied = copy_tail(disk, files, synced, end); !copied) {
       static_cast<void>(disk.remove(join(files.directory, kRewrittenSegmentName)));

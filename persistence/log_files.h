@@ -13,7 +13,7 @@ namespace quoris::persistence {
 struct LogFile {
   SegmentHead head;
   std::string name;
-  LogPosition end{0};  // of the bytes that count: the next file's beginning, or its own end
+  LogPosition end{0};  // of the bytes that count: up to the next file, without trailing zeros
   uint64_t size = 0;   // of the file
 };
 
@@ -22,11 +22,20 @@ struct LogFile {
 struct HeadlessFile {
   std::string name;
   LogPosition begin{0};  // as the name says
-  uint64_t size = 0;
+  uint64_t size = 0;     // without trailing zeros
+  uint32_t salt = 0;     // of its first good frame
   std::string problem;
   // A power cut while it was begun explains what stands there instead of a head: nothing in it was
   // ever fsynced.
   bool is_unfinished = false;
+
+  // Describes the file as if its head were good. REQUIRES: size >= kSegmentHeadSize.
+  [[nodiscard]] LogFile as_log_file() const {
+    return {.head = {.begin = begin, .salt = kAnySalt},
+            .name = name,
+            .end = begin + (size - kSegmentHeadSize),
+            .size = size};
+  }
 };
 
 struct LogFiles {
@@ -47,7 +56,8 @@ struct LogFiles {
   [[nodiscard]] size_t count_before(LogPosition position) const;
 };
 
-// Reads their heads. Errors: unsupported if a later version wrote one of them.
+// Reads their heads, and the files that end in zeros. Errors: unsupported if a later version wrote
+// one of them.
 [[nodiscard]] Result<LogFiles> find_log_files(Disk& disk, const std::string& directory);
 
 // All its files, whatever they hold. Durable when it returns.
@@ -61,18 +71,16 @@ struct LogFiles {
 // Bytes that stand at or past `position`, in whatever file.
 [[nodiscard]] uint64_t bytes_past(const LogFiles& files, LogPosition position);
 
-// Writes what `from` holds of the log between the beginning and the end of `to` to its place in
-// `out`, the file of `to`.
-[[nodiscard]] Status copy_log_bytes(Disk& disk, const std::string& directory, const LogFile& from,
-                                    const LogFile& to, File& out);
-
 // The log ends at `end` from now on, and all of it is durable.
 //
 // What is not known to be is copied to a new file. An fsync of the old one would not do: if one has
 // failed before, the system holds bytes that read well, takes them for written, and loses them with
 // the power. Files that hold nothing of the log are removed. `files` then describes what is left.
+// Its last file may be written to: that is a new one, unless the log had `ended_cleanly` in a
+// segment of today's format. After any other end, the disk may hold frames that no read has shown.
 // REQUIRES: synced is a position that a frame, a head or a snapshot named, and not before the
 // chain's beginning; the frames up to `end` are good.
-[[nodiscard]] Status settle_log(Disk& disk, LogFiles& files, LogPosition synced, LogPosition end);
+[[nodiscard]] Status settle_log(Disk& disk, LogFiles& files, LogPosition synced, LogPosition end,
+                                bool ended_cleanly = false);
 
 }  // namespace quoris::persistence

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "persistence/mutation_codec.h"
 #include "persistence/paths.h"
 
@@ -127,6 +129,7 @@ class LogScan::Impl {
         if (Status flushed = flush(); !flushed) return flushed;
         is_in_parts_ = false;
         result_.follows_repair = true;
+        skipped_end_ = cursor_.at();
         return ok();
       case FrameType::segment_head:
       case FrameType::snapshot_head:
@@ -229,13 +232,14 @@ class LogScan::Impl {
     }
     if (rotten != nullptr || result_.synced > at) {
       result_.damage = fault;
-    } else if (same_boot_ && good_follows_) {
+    } else if (good_follows_ &&
+               (same_boot_ || QUORIS_PLANTED("log: reordered sectors count as damage"))) {
       result_.damage = fault;
       result_.damage->what += "; valid frames follow, and the machine has not rebooted since";
     } else {
       result_.torn = fault;
       result_.torn_bytes = bytes_past(files_, at);
-      result_.torn_has_good = good_follows_;
+      if (good_follows_) QUORIS_REACHED("log: good frames follow a torn one");
     }
     return finish(at);
   }
@@ -243,6 +247,7 @@ class LogScan::Impl {
   [[nodiscard]] Result<LogEnd> finish(LogPosition end) {
     if (const Status flushed = flush(); !flushed) return flushed.error();
     result_.end = end;
+    note_synced(skipped_end_);  // else it may lie inside a frame, which a repair has fsynced
     if (limit_ != kUnlimited) result_.unused_bytes = bytes_past(files_, limit_);
     return result_;
   }
@@ -270,9 +275,7 @@ class LogScan::Impl {
     if (file.size <= kSegmentHeadSize) return ok();
     LogFiles alone;
     alone.directory = files_.directory;
-    alone.chain.push_back({.head = {.begin = file.begin},
-                           .name = file.name,
-                           .end = file.begin + (file.size - kSegmentHeadSize)});
+    alone.chain.push_back(file.as_log_file());
     LogCursor cursor(disk_, alone);
     return search(cursor, file.begin, bad);
   }
@@ -290,6 +293,7 @@ class LogScan::Impl {
   size_t chunk_mutations_;
   LogEnd result_;
   bool good_follows_ = false;  // behind the first bad frame
+  LogPosition skipped_end_{0};
   LogPosition chunk_begin_{0};
   std::vector<store::Mutation> mutations_;
   std::vector<size_t> batches_;

@@ -2,11 +2,11 @@
 //
 // Frames and headers of files say how much of the log was known to be fsynced. What is not good at
 // or past the highest such position is the torn tail: writes that were under way when the power
-// went, in whatever order they reached the disk. The log ends there, whatever follows. What is not
-// not good before it is damage, and an error. To tell the two apart all that follows the first bad
-// frame is searched for good ones, since what they say counts as well. A file's head that was
-// written and is not good any more is damage, too; and so is a log that doesn't reach the position
-// that it is to be read from, which was durable when somebody wrote it down.
+// went, in whatever order they reached the disk. The log ends there, even if good frames follow.
+// What is not good before it is damage, and an error. To tell the two apart all that follows the
+// first bad frame is searched for good ones, since what they say counts as well. A file's head that
+// was written and is not good any more is damage, too; and so is a log that doesn't reach the
+// position that it is to be read from, which was durable when somebody wrote it down.
 //
 // Limits: a read-ahead buffer, and one batch that goes in parts.
 #pragma once
@@ -55,7 +55,6 @@ struct LogEnd {
   LogPosition synced{0};           // what the log knew of itself
   uint64_t torn_bytes = 0;         // that stand at or past `end`, to be cut (cut_log())
   std::optional<LogFault> torn;    // what the first of them look like
-  bool torn_has_good = false;      // good frames are among them
   std::optional<LogFault> damage;  // then the rest is not to be relied on
   uint64_t unused_bytes = 0;       // that stand behind LogReadOptions::end, to be cut as well
   bool follows_repair = false;

@@ -1,8 +1,7 @@
 // What the log does to its files: each task is handed all it needs, and runs on whatever thread.
-//
-// (A segment is open twice, so that one task may write it while another syncs it.)
 #pragma once
 
+#include <array>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,16 +12,22 @@
 
 namespace quoris::persistence {
 
-// The two handles of one file.
+// The most fsyncs of the log that are in flight. With more, a write waits less for the next one to
+// begin, but the disk has to serve more of them.
+inline constexpr size_t kSyncsMax = 4;
+
+// Linux reports a failed writeback once to each descriptor that was open at the time. So each fsync
+// in flight has its own, and all are opened before the first write.
 struct SegmentFiles {
   std::unique_ptr<File> writing;
-  std::unique_ptr<File> syncing;
+  std::array<std::unique_ptr<File>, kSyncsMax> syncing;
 };
 
 struct Segment {
   SegmentHead head;
   std::string path;
-  SegmentFiles files;  // empty once nothing more is written to it
+  SegmentFiles files;       // empty once nothing more is written to it
+  uint64_t prewritten = 0;  // the size of the file before its first frame; 0: it is appended to
   bool name_is_durable = false;
 };
 
@@ -41,6 +46,9 @@ struct WriteTask {
   std::string prepared_path;  // not empty: the segment is begun, from the file under this name
   LogPosition at{0};
   LogBuffer::Pieces bytes;
+  // Shared by writes that are queued behind each other: one behind a failed write would leave a
+  // hole, so it fails too. Null for a write that runs alone.
+  std::shared_ptr<bool> has_failed;
 
   [[nodiscard]] Status run(Disk& disk) const;
 };
@@ -49,6 +57,7 @@ struct WriteTask {
 struct SyncTask {
   std::vector<SegmentPtr> segments;
   std::string directory;  // not empty: it is synced, too
+  size_t descriptor = 0;  // the index in SegmentFiles::syncing
 
   [[nodiscard]] Status run(Disk& disk) const;
 };
@@ -60,6 +69,8 @@ struct RewriteTask {
   std::string directory;
   LogBuffer::Pieces bytes;
   std::vector<std::string> replaced;
+  SegmentPtr trimmed;  // not null: its prewritten space from `trim_at` on is freed first
+  uint64_t trim_at = 0;
 
   [[nodiscard]] Status run(Disk& disk) const;
 };

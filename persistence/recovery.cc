@@ -299,7 +299,8 @@ Status Recovery::tidy_log() {
     if (!kept) return kept.error();
     report_.kept_tail = std::move(kept).value();
   }
-  Status settled = settle_log(disk_, report_.files, report_.log.synced, report_.log.end);
+  Status settled =
+      settle_log(disk_, report_.files, report_.log.synced, report_.log.end, options_.ended_cleanly);
   if (!settled && !report_.kept_tail.empty()) {
     // The log has it still, and the next start keeps it.
     static_cast<void>(disk_.remove(join(options_.directory, report_.kept_tail)));

@@ -39,7 +39,8 @@ class Recovery {
     Manifest manifest;
     LogPosition synced{0};  // the log's end at a clean shutdown
     int64_t now_ms = 0;
-    bool same_boot = false;  // the machine has run on since the log was written
+    bool same_boot = false;      // the machine has run on since the log was written
+    bool ended_cleanly = false;  // the last run has noted a clean shutdown
     // Changes to this database come with others that apply whatever versions they meet
     // (store/snapshot/replay.h, impose()).
     std::optional<DbIndex> imposing = std::nullopt;

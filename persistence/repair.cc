@@ -168,7 +168,8 @@ class Repair {
       if (Status kept = keep(file.name); !kept) return kept;
       const auto opened = disk_.open(path(file.name), Disk::Open::write);
       if (!opened) return opened.error();
-      const SegmentHead head{.begin = file.begin, .synced = LogPosition{0}, .sequence = sequence};
+      const SegmentHead head{
+          .begin = file.begin, .synced = LogPosition{0}, .sequence = sequence, .salt = file.salt};
       if (Status written = write_segment_head(**opened, head); !written) return written;
       if (Status synced = (*opened)->sync(); !synced) return synced;
       say(file.name, "its header is rewritten");
@@ -216,7 +217,7 @@ class Repair {
       if (Status kept = keep(file.name); !kept) return kept;
       const auto opened = disk_.open(path(file.name), Disk::Open::write);
       if (!opened) return opened.error();
-      if (Status filled = fill(**opened, file.head.begin, from, end); !filled) return filled;
+      if (Status filled = fill(**opened, file.head, from, end); !filled) return filled;
       if (Status synced = (*opened)->sync(); !synced) return synced;
       from = end;
     }
@@ -252,7 +253,7 @@ class Repair {
     return ok();
   }
 
-  [[nodiscard]] static Status fill(File& file, LogPosition begin, LogPosition from,
+  [[nodiscard]] static Status fill(File& file, const SegmentHead& head, LogPosition from,
                                    LogPosition to) {
     std::string frame(std::min<uint64_t>(kFrameMax, distance(from, to)), '\0');
     while (from < to) {
@@ -264,9 +265,10 @@ class Repair {
                      fmt::format("position {}: the gap is too small for a frame", raw(from))};
       }
       std::ranges::fill(frame, '\0');
-      seal_frame(frame.data(), size - kFrameHeaderSize, {.type = FrameType::skipped, .at = from});
+      seal_frame(frame.data(), size - kFrameHeaderSize,
+                 {.type = FrameType::skipped, .at = from, .salt = head.salt});
       const std::string_view piece(frame.data(), size);
-      Status written = file.write_at(segment_offset(begin, from), {&piece, 1});
+      Status written = file.write_at(segment_offset(head.begin, from), {&piece, 1});
       if (!written) return written;
       from = from + size;
     }

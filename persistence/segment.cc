@@ -19,7 +19,7 @@ constexpr size_t kDigits = 20;
 // The payload as it stands in the file (little-endian, no padding).
 struct HeadFields {
   uint32_t format_version = 0;
-  uint32_t unused = 0;
+  uint32_t salt = 0;
   uint64_t begin = 0;
   uint64_t synced = 0;
   uint64_t sequence = 0;
@@ -30,6 +30,7 @@ constexpr size_t kHeadFrameAt = kSegmentMagic.size();
 constexpr size_t kPayloadAt = kHeadFrameAt + kFrameHeaderSize;
 constexpr size_t kPayloadSize = kSegmentHeadSize - kPayloadAt;
 static_assert(sizeof(HeadFields) <= kPayloadSize);
+constexpr size_t kSaltAt = kPayloadAt + offsetof(HeadFields, salt);
 constexpr size_t kSyncedAt = kPayloadAt + offsetof(HeadFields, synced);
 constexpr size_t kSequenceAt = kPayloadAt + offsetof(HeadFields, sequence);
 
@@ -41,6 +42,7 @@ constexpr uint64_t kSequenceTries = 4096;
 std::array<char, kSegmentHeadSize> encode_segment_head(const SegmentHead& head) {
   std::array<char, kSegmentHeadSize> bytes{};
   const HeadFields fields = {.format_version = kFormatVersion,
+                             .salt = head.salt,
                              .begin = raw(head.begin),
                              .synced = raw(head.synced),
                              .sequence = head.sequence};
@@ -72,7 +74,8 @@ Result<SegmentHead> decode_segment_head(std::string_view bytes) {
   }
   return SegmentHead{.begin = LogPosition{fields.begin},
                      .synced = LogPosition{fields.synced},
-                     .sequence = fields.sequence};
+                     .sequence = fields.sequence,
+                     .salt = fields.salt};
 }
 
 bool is_unfinished_head(std::string_view bytes, LogPosition begin) {
@@ -83,11 +86,13 @@ bool is_unfinished_head(std::string_view bytes, LogPosition begin) {
     const auto pattern = encode_segment_head(head);
     for (size_t at = 0; at < there.size(); ++at) {
       const bool is_open = (at >= kHeadFrameAt && at < kHeadFrameAt + kFrameChecksumSize) ||
+                           (at >= kSaltAt && at < kSaltAt + sizeof head.salt) ||
                            (at >= kSyncedAt && at < kSequenceAt);
       if (!is_open && there[at] != pattern[at]) return false;
     }
     return true;
   }
+  std::memcpy(&head.salt, there.data() + kSaltAt, sizeof head.salt);
   std::memcpy(&head.synced, there.data() + kSyncedAt, sizeof head.synced);
   const size_t known = std::min(there.size() - kSequenceAt, sizeof head.sequence);
   std::memcpy(&head.sequence, there.data() + kSequenceAt, known);

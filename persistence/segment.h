@@ -2,14 +2,19 @@
 //
 // A file holds frames from one position of the log on; it is named by it. Before them stand 64
 // bytes: the magic, a frame of type segment_head (at position 0) with
-//   4  format version   4  zero
+//   4  format version
+//   4  salt: the segment's own random number, which seeds the checksums of its frames; 0 in
+//      version 1
 //   8  position of the first frame
 //   8  position known to be fsynced when the file was begun
 //   8  sequence: grows with every file that is begun
-//   16 zero
+//   8  zero
 // The log is what the files say in the order of their sequence: one that begins before the end of
 // those begun earlier takes the place of all they hold from there on. That is how bytes are
 // written again after a failed fsync, whatever became of the first copy.
+//
+// A file may end in zeros that were written ahead of the frames (persistence/spare_segment.h). They
+// are no part of the log.
 #pragma once
 
 #include <array>
@@ -19,11 +24,12 @@
 
 #include "base/disk.h"
 #include "persistence/frame.h"
+#include "store/data_format.h"
 
 namespace quoris::persistence {
 
-// Version of all formats of this module. A file with a higher one is refused, never guessed at.
-inline constexpr uint32_t kFormatVersion = 1;
+// The version of segments; before 0.7.0 it was 1. A file with a higher one is refused.
+inline constexpr auto kFormatVersion = static_cast<uint32_t>(store::DataFormat::durable_log);
 
 inline constexpr std::string_view kSegmentMagic = "QUORISLG";
 inline constexpr size_t kSegmentHeadSize = 64;
@@ -32,7 +38,13 @@ struct SegmentHead {
   LogPosition begin{0};
   LogPosition synced{0};
   uint64_t sequence = 0;
+  uint32_t salt = 0;
 };
+
+// Returns a salt for a new segment, which is neither 0 nor kAnySalt.
+[[nodiscard]] constexpr uint32_t make_salt(uint64_t random) {
+  return static_cast<uint32_t>(1 + random % (kAnySalt - 1));
+}
 
 [[nodiscard]] std::array<char, kSegmentHeadSize> encode_segment_head(const SegmentHead& head);
 

@@ -1,12 +1,12 @@
 """Members that can't use their files refill from their peers, without an operator or an exit."""
 
-import glob
 import os
 import shutil
 import unittest
 
 from support.cluster import DOWN_S, JOIN_S, ClusterTest
 from support.harness import quoris_is_oracle
+from support.log_files import segments, used_size
 from support.resp import Client
 
 REJOIN_S = 20.0
@@ -46,7 +46,7 @@ class Rejoin(ClusterTest):
             each.login = ("default", "password")
         node.terminate()
         other.kill()
-        log = max(glob.glob(os.path.join(node.data, "log-*.qlog")), key=os.path.getsize)
+        log = max(segments(node.data), key=used_size)
         with open(log, "r+b") as file:
             file.seek(5000)
             file.write(b"damage")

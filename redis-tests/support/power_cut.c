@@ -14,7 +14,8 @@
  * Directories count as durable when they are made. A restart on the same side directory goes on
  * with it; power_cut.py removes it after a cut.
  *
- * An fsync copies what may have changed since the last one: from the lowest offset written on.
+ * An fsync copies what may have changed since the last one: the range that was written, and
+ * what the file has grown by.
  * Writes are seen in write, pwrite, writev, pwritev and ftruncate; what stdio writes into a file is
  * seen as far as the file grows. What an fsync covers is what was written before it was called.
  * Not known: mmap, O_SYNC, io_uring, renamed directories.
@@ -66,10 +67,10 @@ static const char* side;
 static const char* boot_id; /* null: the machine's own */
 
 /* Of each file that this process has synced: the first so many bytes of synced/<inode> are those of
- * the file. inode 0: a free place. */
+ * the file, and so are those from `changed_end` to `size`. inode 0: a free place. */
 static struct {
   ino_t inode;
-  off64_t intact;
+  off64_t intact, changed_end, size;
 } files[FILES_MAX];
 
 static pthread_mutex_t files_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -109,8 +110,8 @@ static void copy_range(int from, int to, off64_t offset, off64_t end) {
   }
 }
 
-/* synced/<inode> := the file's first `size` bytes, of which `intact` are the same already. */
-static void record_content(ino_t inode, off64_t intact, off64_t size) {
+/* synced/<inode> := the file's first `size` bytes, which differ only from `intact` to `end`. */
+static void record_content(ino_t inode, off64_t intact, off64_t end, off64_t size) {
   char live[PATH_BYTES], synced[PATH_BYTES];
   side_path(live, "live", inode);
   side_path(synced, "synced", inode);
@@ -118,7 +119,7 @@ static void record_content(ino_t inode, off64_t intact, off64_t size) {
   if (from < 0) return; /* removed before it was ever seen */
   const int to = real_openat64(AT_FDCWD, synced, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (to < 0) die("cannot open", synced);
-  copy_range(from, to, intact, size);
+  copy_range(from, to, intact, end);
   if (real_ftruncate64(to, size) != 0) die("cannot cut", synced);
   close(from);
   close(to);
@@ -166,7 +167,7 @@ static void record_tree(const char* path) {
     char name[PATH_BYTES];
     snprintf(name, sizeof name, "%s/%s", path, entry->d_name);
     if (lstat64(name, &state) != 0) continue;
-    if (S_ISREG(state.st_mode)) record_content(state.st_ino, 0, state.st_size);
+    if (S_ISREG(state.st_mode)) record_content(state.st_ino, 0, state.st_size, state.st_size);
     const bool itself = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
     if (S_ISDIR(state.st_mode) && !itself) record_tree(name);
   }
@@ -230,18 +231,19 @@ static size_t place_of(ino_t inode) {
   return place;
 }
 
-static void lower_intact(ino_t inode, off64_t offset) {
+static void note_change(ino_t inode, off64_t offset, off64_t end) {
   pthread_mutex_lock(&files_lock);
   const size_t place = place_of(inode);
   if (files[place].inode == inode && offset < files[place].intact) files[place].intact = offset;
+  if (files[place].inode == inode && end > files[place].changed_end) files[place].changed_end = end;
   pthread_mutex_unlock(&files_lock);
 }
 
-static void changed_from(int fd, off64_t offset) {
+static void changed(int fd, off64_t offset, off64_t end) {
   const int error = errno;
   struct stat64 state;
   if (directory && fstat64(fd, &state) == 0 && S_ISREG(state.st_mode)) {
-    lower_intact(state.st_ino, offset);
+    note_change(state.st_ino, offset, end);
   }
   errno = error;
 }
@@ -275,14 +277,14 @@ static ssize_t written_here(int fd, ssize_t count) {
   const int error = errno;
   if (count > 0 && directory) {
     const off64_t end = lseek64(fd, 0, SEEK_CUR);
-    if (end >= count) changed_from(fd, end - count);
+    if (end >= count) changed(fd, end - count, end);
   }
   errno = error;
   return count;
 }
 
 static ssize_t written_at(int fd, ssize_t count, off64_t offset) {
-  if (count > 0) changed_from(fd, offset);
+  if (count > 0) changed(fd, offset, offset + count);
   return count;
 }
 
@@ -348,7 +350,7 @@ ssize_t pwritev(int fd, const struct iovec* pieces, int count, off_t at) {
 int ftruncate64(int fd, off64_t size) {
   find_ftruncate64();
   const int result = real_ftruncate64(fd, size);
-  if (result == 0) changed_from(fd, size);
+  if (result == 0) changed(fd, size, INT64_MAX);
   return result;
 }
 
@@ -377,14 +379,18 @@ static int sync_file(int fd, const struct stat64* state, int (*real_sync)(int)) 
   const size_t place = place_of(state->st_ino);
   const off64_t known = files[place].inode == 0 ? 0 : files[place].intact;
   const off64_t intact = known < state->st_size ? known : state->st_size;
+  const bool is_overwritten = files[place].inode != 0 && files[place].size == state->st_size &&
+                              files[place].changed_end < state->st_size;
+  const off64_t end = is_overwritten ? files[place].changed_end : state->st_size;
   files[place].inode = state->st_ino;
-  files[place].intact = state->st_size;
+  files[place].intact = files[place].size = state->st_size;
+  files[place].changed_end = 0;
   pthread_mutex_unlock(&files_lock);
   /* After a failure the system takes the pages for clean and never writes them again: so neither
      does a later sync record them, unless they are written anew. */
   const int result = has_fault("sync", fd) ? -1 : real_sync(fd);
   const int error = errno;
-  if (result == 0) record_content(state->st_ino, intact, state->st_size);
+  if (result == 0) record_content(state->st_ino, intact, end, state->st_size);
   errno = error;
   return result;
 }

@@ -99,6 +99,12 @@ class Disk {
     create,  // for reading and writing; already_exists if it is there
   };
 
+  // Work for the append-only log. Either part may be empty.
+  struct LogJob {
+    std::function<Status()> write = {};  // runs after the writes of all earlier jobs have ended
+    std::function<Status()> sync = {};   // runs after `write` has succeeded, beside other jobs
+  };
+
   virtual ~Disk() = default;
 
   [[nodiscard]] virtual Result<std::unique_ptr<File>> open(const std::string& path, Open how) = 0;
@@ -127,6 +133,10 @@ class Disk {
   // Returns the bytes that this process may still write to the file system of `directory`.
   [[nodiscard]] virtual Result<uint64_t> free_bytes(const std::string& directory) = 0;
 
+  // Returns false if overwriting a file costs as much as appending to it, because the file system
+  // of `directory` is copy-on-write or in memory.
+  [[nodiscard]] virtual bool overwrites_in_place(const std::string& directory) = 0;
+
   // already_exists while another process (or another owner in this one) holds it.
   [[nodiscard]] virtual Result<std::unique_ptr<DirectoryLock>> lock(
       const std::string& directory) = 0;
@@ -137,6 +147,9 @@ class Disk {
   // Runs `job` on another thread and then, on the reactor thread, `done` with its result. Jobs run
   // in any order, several at a time. Whoever submits outlives the job or lets `done` find out.
   virtual void submit(std::function<Status()> job, std::function<void(Status)> done) = 0;
+
+  // As submit(), but on threads that other jobs can't occupy. Jobs may end in any order.
+  virtual void submit_log(LogJob job, std::function<void(Status)> done) = 0;
 };
 
 }  // namespace quoris

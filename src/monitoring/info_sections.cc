@@ -234,6 +234,9 @@ void add_log_figures(const persistence::LogFigures& log, const Saving::Figures& 
   out.add("log_unsynced_bytes", log.unsynced);
   out.add("log_fsyncs", log.syncs);
   out.add("log_last_fsync_usec", log.last_sync_us);
+  out.add("log_total_fsync_usec", log.total_sync_us);
+  out.add("log_fsync_depth", log.sync_depth);
+  out.add("log_prewritten_bytes", log.prewritten);
   out.add("log_failures", log.failures);
 }
 

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -34,6 +35,10 @@ constexpr mode_t kDataMode = 0600;
 // Pieces that one call of pwritev takes.
 constexpr size_t kPiecesMax = 256;
 static_assert(kPiecesMax <= IOV_MAX);
+
+// The statfs types of btrfs, ZFS, bcachefs, F2FS, NILFS, tmpfs and ramfs.
+constexpr auto kNotInPlace = std::to_array<uint32_t>(
+    {0x9123683E, 0x2FC12FC1, 0xCA451A4E, 0xF2F52010, 0x3434, 0x01021994, 0x858458F6});
 
 // The pieces that are left to be written, as pwritev wants them.
 class PieceQueue {
@@ -286,6 +291,12 @@ Result<uint64_t> UvDisk::free_bytes(const std::string& directory) {
   return space.f_blocks == 0 ? UINT64_MAX : uint64_t{space.f_bavail} * space.f_frsize;
 }
 
+bool UvDisk::overwrites_in_place(const std::string& directory) {
+  struct statfs state = {};
+  return retried([&] { return statfs(directory.c_str(), &state); }) == 0 &&
+         std::ranges::count(kNotInPlace, static_cast<uint32_t>(state.f_type)) == 0;
+}
+
 Result<std::unique_ptr<DirectoryLock>> UvDisk::lock(const std::string& directory) {
   const std::string path = directory + "/LOCK";
   if (owner_) static_cast<void>(open(path, Open::create));  // fails if the file exists
@@ -324,6 +335,13 @@ void UvDisk::submit(std::function<Status()> job, std::function<void(Status)> don
   pending_.insert(work.get());
   const int status = uv_queue_work(loop_.raw(), &work.release()->request, &Work::run, &Work::after);
   QUORIS_ASSERT(status == 0);
+}
+
+void UvDisk::submit_log(LogJob job, std::function<void(Status)> done) {
+  QUORIS_ASSERT(done != nullptr);
+  if (is_process_copy()) return;
+  if (log_threads_ == nullptr) log_threads_ = std::make_unique<LogThreads>(loop_);
+  log_threads_->submit(std::move(job), std::move(done));
 }
 
 }  // namespace quoris::net

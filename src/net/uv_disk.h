@@ -1,4 +1,4 @@
-// UvDisk: Disk over libc, with libuv's pool of threads for jobs.
+// UvDisk: Disk over libc, with libuv's pool of threads for jobs, and LogThreads for the log's.
 //
 // All that changes a file goes through libc by name (pwritev, fdatasync, rename ...), so that a
 // library put before libc sees it: the power cut tests do that (redis-tests/persistence).
@@ -16,6 +16,7 @@
 
 #include "base/disk.h"
 #include "net/event_loop.h"
+#include "net/log_threads.h"
 
 namespace quoris::net {
 
@@ -42,6 +43,7 @@ class UvDisk final : public Disk {
   [[nodiscard]] Status make_directory(const std::string& path) override;
   [[nodiscard]] Status sync_directory(const std::string& path) override;
   [[nodiscard]] Result<uint64_t> free_bytes(const std::string& directory) override;
+  [[nodiscard]] bool overwrites_in_place(const std::string& directory) override;
 
   // By a lock on the file LOCK in it, which holds the owner's process id and stays there.
   [[nodiscard]] Result<std::unique_ptr<DirectoryLock>> lock(const std::string& directory) override;
@@ -49,6 +51,7 @@ class UvDisk final : public Disk {
   [[nodiscard]] std::string boot_id() override;
 
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
+  void submit_log(LogJob job, std::function<void(Status)> done) override;
 
  private:
   struct Work;
@@ -61,6 +64,7 @@ class UvDisk final : public Disk {
   EventLoop& loop_;
   std::optional<Owner> owner_;
   std::unordered_set<Work*> pending_;
+  std::unique_ptr<LogThreads> log_threads_;  // from the first job on
 };
 
 }  // namespace quoris::net

@@ -2,6 +2,7 @@
 // (tests/sim).
 #pragma once
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <functional>
 #include <memory>
@@ -242,6 +243,32 @@ inline void check_writes_beside_a_sync(const DiskBench& bench) {
   CHECK(bench.read("a") == expected);
 }
 
+inline void check_log_jobs(const DiskBench& bench) {
+  constexpr size_t kJobs = 50;
+  std::vector<size_t> writes;
+  std::vector<char> is_synced(kJobs, 0);
+  size_t done = 0;
+  for (size_t i = 0; i < kJobs; ++i) {
+    const bool fails = i % 5 == 0;
+    const auto write = [&writes, i, fails] {
+      writes.push_back(i);
+      return fails ? Status(Error{Errc::io, "failed"}) : ok();
+    };
+    const auto sync = [&is_synced, i] {
+      is_synced[i] = 1;
+      return ok();
+    };
+    bench.disk.submit_log({.write = write, .sync = sync}, [&, i, fails](const Status& status) {
+      CHECK(status.has_value() == !fails);
+      CHECK((is_synced[i] == 1) == !fails);
+      ++done;
+    });
+  }
+  bench.wait_until([&] { return done == kJobs; });
+  CHECK(writes.size() == kJobs);
+  CHECK(std::ranges::is_sorted(writes));
+}
+
 // Called from a TEST_CASE, with a new bench for each section.
 inline void check_disk(const DiskBench& bench) {
   SECTION("writes") { check_writes(bench); }
@@ -252,6 +279,7 @@ inline void check_disk(const DiskBench& bench) {
   SECTION("lost files") { check_lost_files(bench); }
   SECTION("mapped words") { check_mapped_words(bench); }
   SECTION("jobs") { check_jobs(bench); }
+  SECTION("jobs of the log") { check_log_jobs(bench); }
   SECTION("writes beside a sync") { check_writes_beside_a_sync(bench); }
   SECTION("boot id") {
     CHECK_FALSE(bench.disk.boot_id().empty());

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <catch2/catch.hpp>
+#include <latch>
 #include <memory>
 #include <string>
 
@@ -28,6 +29,33 @@ TEST_CASE("uv disk: it keeps what Disk promises", "[net]") {
       {.disk = disk,
        .directory = directory.path,
        .wait_until = [&](const std::function<bool()>& holds) { pump_until(*edge.loop, holds); }});
+}
+
+TEST_CASE("uv disk: the log's fsyncs overlap while other jobs occupy the pool", "[net]") {
+  Edge edge;
+  UvDisk disk(*edge.loop);
+  std::latch all_in_flight(LogThreads::kThreadsMax);
+  size_t done = 0;
+  const auto count = [&done](const Status&) { ++done; };
+  constexpr size_t kOtherJobs = 8;
+  for (size_t i = 0; i < kOtherJobs; ++i) {
+    disk.submit(
+        [&] {
+          all_in_flight.wait();
+          return ok();
+        },
+        count);
+  }
+  for (size_t i = 0; i < LogThreads::kThreadsMax; ++i) {
+    disk.submit_log({.write = [] { return ok(); },
+                     .sync =
+                         [&] {
+                           all_in_flight.arrive_and_wait();
+                           return ok();
+                         }},
+                    count);
+  }
+  pump_until(*edge.loop, [&] { return done == kOtherJobs + LogThreads::kThreadsMax; });
 }
 
 TEST_CASE("uv disk: errors name the path and the system's text", "[net]") {

@@ -42,7 +42,6 @@ TEST_CASE("cut tail: what is cut although good batches follow can be read from i
   const auto found = bench.read();  // as after a start of the machine
   REQUIRE(found);
   REQUIRE(found->end.end == third);
-  REQUIRE(found->end.torn_has_good);
   const Result<std::string> name = keep_cut(bench.disk(), found->files, found->end.end);
   REQUIRE(name);
   REQUIRE(parse_cut_name(*name) == CutFile{.begin = third, .number = 1});

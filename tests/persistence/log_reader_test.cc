@@ -126,7 +126,9 @@ TEST_CASE("log reader: cut anywhere, a log reads up to the last whole turn and t
     REQUIRE_FALSE(found->end.damage);
     REQUIRE(found->keys == bench.keys_before(last));
     REQUIRE(bench.keys_before(found->end.end) == found->keys);
-    REQUIRE(found->end.torn_bytes == distance(found->end.end, last));
+    const size_t end_offset = segment_offset(LogPosition{0}, found->end.end);
+    const std::string rest = whole.substr(end_offset, size - end_offset);
+    REQUIRE(found->end.torn_bytes == rest.find_last_not_of('\0') + 1);
     REQUIRE(found->end.torn.has_value() == (found->end.torn_bytes > 0));
   }
 }
@@ -238,7 +240,7 @@ TEST_CASE("log reader: a file of a later version is refused, not cut", "[persist
   bench.log.reset();
   const std::string path = path_of(segment_name(LogPosition{0}));
   std::string bytes = *bench.disk().content(path);
-  bytes[24] = 9;  // format version, behind the magic and the header of the frame
+  bytes[24] = kFormatVersion + 1;  // behind the magic and the header of the frame
   seal_frame(bytes.data() + 8, kSegmentHeadSize - 24, {.type = FrameType::segment_head});
   bench.disk().put(path, bytes);
   REQUIRE(find_log_files(bench.disk(), kDirectory).error().code == Errc::unsupported);
@@ -253,10 +255,12 @@ TEST_CASE("log reader: a frame of a kind that is not known stops the start, it i
   const LogPosition end = bench.log->appended();
   bench.log.reset();
   const std::string path = path_of(segment_name(LogPosition{0}));
+  const uint32_t salt = bench.read()->files.chain.back().head.salt;
   for (const FrameType type : {FrameType{63}, FrameType::segment_head, FrameType::mutations}) {
     std::string frame(kFrameHeaderSize, '\0');
     frame += "no mutations";
-    seal_frame(frame.data(), frame.size() - kFrameHeaderSize, {.type = type, .at = end});
+    seal_frame(frame.data(), frame.size() - kFrameHeaderSize,
+               {.type = type, .at = end, .salt = salt});
     const std::string whole = *bench.disk().content(path);
     bench.disk().put(path, whole + frame);
     const auto found = bench.read();

@@ -36,6 +36,7 @@ from support.datasets.stream_data import write_producers
 from support.fixtures.saving import saves_nothing
 from support.following import RawFollower
 from support.harness import ROOT, Server, wait_until
+from support.log_files import segments, used_size
 
 FOLDER = os.path.join(ROOT, "tests/data")
 CONTENTS = "contents.txt"
@@ -241,7 +242,7 @@ def make_installation(program, name):
         replica.begin()
 
         def logged_bytes():
-            return sum(map(os.path.getsize, glob.glob(replica.data + "/log-0*")))
+            return sum(map(used_size, segments(replica.data)))
 
         nodes.wait(lambda: logged_bytes() > 1 << 20, "it is installing", cluster.JOIN_S, 0)
         replica.kill()

@@ -58,14 +58,16 @@ void DiskSpace::measure() {
   snapshot_bytes_ = estimate_snapshot();
   const bool is_ample = free_bytes >= persistence::kAmpleFreeBytes + 2 * snapshot_bytes_;
   const uint64_t held = is_ample ? 0 : persistence::reserved_bytes(disk, directory);
-  available_ = bytes_left(free_bytes + held, unwritten);
+  const uint64_t prewritten = is_ample || log == nullptr ? 0 : log->prewritten();
+  available_ = bytes_left(free_bytes + held + prewritten, unwritten);
 
   // The reserve doesn't shrink while another program takes the space.
   const uint64_t before = reserve_;
   reserve_ = is_ample ? 0
                       : std::clamp(std::max(before, volume_bytes() / kVolumePerReserve),
                                    kReserveBytesMin, kReserveBytesMax);
-  if (reserve_ != before) {
+  const bool has_plenty = available_ >= wanted_bytes() + reserve_;
+  if (std::exchange(may_prewrite_, has_plenty) != has_plenty || reserve_ != before) {
     durability_.limit_log();
     publish();
   }
@@ -145,7 +147,10 @@ bool DiskSpace::make_room() {
   // The end of this turn, or the next batch, measures again.
   measure_at_ = measure_after_ = 0;
   const bool had_cache = durability_.graph_cache().give_way();
-  return durability_.retention().give_way() || has_released || had_cache;
+  const bool had_zeros = durability_.log() != nullptr && durability_.log()->prewritten() > 0;
+  may_prewrite_ = false;
+  durability_.limit_log();
+  return durability_.retention().give_way() || has_released || had_cache || had_zeros;
 }
 
 // --- levels -------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@
 // reserve counted as available:
 //
 //   available below   effect
+//   1.5 S + 5 R       the log frees its prewritten space, which counts as available too
 //   1.5 S + 4 R       short: the log is compacted early, and a start needs only one snapshot
 //   2 R               DiskLevel::full, until 2.5 R are available
 //   R / 2             DiskLevel::exhausted
@@ -96,6 +97,8 @@ class DiskSpace {
     return is_scarce() ? reserve_ / 2 : UINT64_MAX;
   }
 
+  [[nodiscard]] bool may_prewrite() const { return may_prewrite_; }
+
   [[nodiscard]] bool may_follow() const { return may_follow_; }
 
   [[nodiscard]] bool should_hand_over() const { return replicas_.should_hand_over(); }
@@ -131,6 +134,7 @@ class DiskSpace {
   Sample running_;                       // of the snapshot that is being written
   uint64_t promised_ = 0;                // the space that writes must leave to a compaction
   bool may_follow_ = true;
+  bool may_prewrite_ = true;
   bool is_growing_reserve_ = false;
   bool is_measurement_due_ = false;
   WeakSelf<DiskSpace> self_{*this};

@@ -97,13 +97,13 @@ void Durability::start() {
   storage_.store().versions().observe(directory_->ceiling());
   load_began_s_ = runtime_.now_us() / 1'000'000;
   load_began_ns_ = runtime_.env().clock.monotonic_ns();
-  Recovery::Options options{
-      .directory = directory_->path(),
-      .manifest = directory_->manifest(),
-      .synced = directory_->identity().synced(),
-      .now_ms = runtime_.data_time_ms(),
-      .same_boot =
-          directory_->is_same_boot() && directory_->last_end() != persistence::LastEnd::cache_lost};
+  Recovery::Options options{.directory = directory_->path(),
+                            .manifest = directory_->manifest(),
+                            .synced = directory_->identity().synced(),
+                            .now_ms = runtime_.data_time_ms(),
+                            .same_boot = directory_->is_same_boot() &&
+                                         directory_->last_end() != persistence::LastEnd::cache_lost,
+                            .ended_cleanly = directory_->identity().clean_end.has_value()};
   storage_.owner().prepare(options);
   recovery_ = std::make_unique<Recovery>(runtime_.env().disk, storage_.store(), std::move(options));
   enter(Phase::loading);
@@ -140,19 +140,12 @@ void Durability::fail_start(const Error& error) {
 
 void Durability::report_torn_tail(const Recovery::Report& report) {
   runtime_.log().write(
-      LogLevel::warning,
+      LogLevel::notice,
       "the append-only log had a torn tail (an incomplete last write): truncated {} bytes that "
       "were being written when the server or its machine stopped{}{}. The writes in them are not "
       "loaded, but all earlier ones are",
       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
       report.kept_tail);
-  if (!report.log.torn_has_good) return;
-  runtime_.log().write(LogLevel::warning,
-                       "up to {} bytes of writes are missing: the end of the append-only log was "
-                       "damaged and was moved to {}, although it also holds valid writes. To "
-                       "recover those, list them and repeat them by hand (\"What a start cuts\" in "
-                       "docs/durability.md). If there was no crash or power cut, check the disk",
-                       report.log.torn_bytes, report.kept_tail);
 }
 
 void Durability::end_loading() {
@@ -284,6 +277,7 @@ void Durability::limit_log() {
   log_->set_memory_budget(std::min(storage_.limits().log_sync, unsynced_max / 2),
                           std::min(storage_.limits().log, unsynced_max));
   log_->set_segment_bytes(std::min(AppendLog::Options().segment_bytes, unsynced_max / 2));
+  log_->allow_prewriting(space_->may_prewrite());
 }
 
 void Durability::close_log_if_unwanted() {

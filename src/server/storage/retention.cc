@@ -50,7 +50,8 @@ RetainedFiles::Limits Retention::limits() const {
   return {.now_ms = runtime_.data_time_ms(),
           .retention_ms = runtime_.values().restore_retention_s * kMsPerSecond,
           .bytes_max = runtime_.values().restore_retention_size,
-          .log_bytes = log == nullptr ? 0 : distance(log->first(), log->appended())};
+          .log_bytes =
+              log == nullptr ? 0 : distance(log->first(), log->appended()) + log->prewritten()};
 }
 
 persistence::Manifest Retention::with_points(persistence::Manifest after,

@@ -66,6 +66,7 @@ class SimDisk::SimFile final : public File {
         inode_(std::move(inode)),
         path_(std::move(path)),
         life_(disk.life_),
+        failures_seen_(inode_->failed_syncs),
         writable_(writable) {}
 
   [[nodiscard]] Status write_at(uint64_t offset,
@@ -83,7 +84,7 @@ class SimDisk::SimFile final : public File {
 
   [[nodiscard]] Status sync() override {
     if (dead()) return refused();
-    return disk_.sync(*inode_, path_);
+    return disk_.sync(*inode_, path_, failures_seen_);
   }
 
   [[nodiscard]] Result<uint64_t> size() override {
@@ -108,6 +109,7 @@ class SimDisk::SimFile final : public File {
   InodePtr inode_;
   std::string path_;
   uint64_t life_;
+  uint64_t failures_seen_;
   bool writable_;
 };
 
@@ -283,6 +285,36 @@ void SimDisk::submit(std::function<Status()> job, std::function<void(Status)> do
         });
 }
 
+void SimDisk::submit_log(LogJob job, std::function<void(Status)> done) {
+  if (job.write == nullptr) return submit(std::move(job.sync), std::move(done));
+  const uint64_t latency_us = draw_latency_us_ ? draw_latency_us_() : latency_us_;
+  const uint64_t until_write = latency_us / (job.sync == nullptr ? 2 : 4);
+  const uint64_t rest = latency_us - until_write;
+  // The moment varies with the latency, so that fsyncs end in another order than they took effect.
+  const uint64_t until_sync = mix_bits(latency_us) % (rest + 1);
+  auto write = std::make_shared<LogWrite>();
+  write->run = [this, rest, until_sync, job = std::move(job), done = std::move(done)] {
+    const Status written = job.write();
+    if (!written || job.sync == nullptr) return later(rest, [done, written] { done(written); });
+    later(until_sync, [this, left = rest - until_sync, sync = job.sync, done] {
+      later(left, [done, result = sync()] { done(result); });
+    });
+  };
+  log_writes_.push_back(write);
+  later(until_write, [this, write] {
+    write->is_due = true;
+    run_due_log_writes();
+  });
+}
+
+void SimDisk::run_due_log_writes() {
+  while (!log_writes_.empty() && log_writes_.front()->is_due) {
+    const std::shared_ptr<LogWrite> write = std::move(log_writes_.front());
+    log_writes_.pop_front();
+    write->run();
+  }
+}
+
 void SimDisk::later(uint64_t delay_us, std::function<void()> callback) {
   auto id = std::make_shared<TimerId>();  // shared: known only after the callback was handed over
   *id = timers_.schedule(delay_us, [this, id, callback = std::move(callback)] {
@@ -336,12 +368,16 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t offset,
   return status;
 }
 
-Status SimDisk::sync(Inode& inode, const std::string& path) {
+Status SimDisk::sync(Inode& inode, const std::string& path, uint64_t& failures_seen) {
   if (stopped()) return stopped_at(path);
   Status status = begin(Operation::sync, path);
   if (status) {
     for (const Change& change : inode.unsynced) apply(change, inode.durable);
+    if (failures_seen < inode.failed_syncs) status = Error{Errc::io, path + ": Input/output error"};
+  } else {
+    ++inode.failed_syncs;
   }
+  failures_seen = inode.failed_syncs;
   // After a failure too: the system takes the pages for clean and never writes them again.
   inode.unsynced.clear();
   note(Operation::sync, path);
@@ -391,6 +427,7 @@ void SimDisk::end_life() {
   ++life_;
   for (const TimerId job : jobs_) timers_.cancel(job);
   jobs_.clear();
+  log_writes_.clear();
   locked_.clear();
   steps_left_ = kUnlimited;
 }

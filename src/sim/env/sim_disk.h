@@ -7,17 +7,20 @@
 // answers with io errors.
 //
 // Jobs run on the caller's thread when half of the latency has passed, `done` at its end: what
-// others do meanwhile comes before the job or after it, as with threads.
+// others do meanwhile comes before the job or after it, as with threads. A job of the log that
+// writes and syncs does so at two moments, so that fsyncs overlap and a power cut may come between.
 //
 // Deterministic: the same calls and the same Rng give the same bytes.
 // Invariants: after a failed sync what it should have made durable is lost at the next crash()
-// unless it is written again, though it reads well until then.
+// unless it is written again, though it reads well until then. Each File that was open then reports
+// the failure once.
 // Limits: memory holds all files twice. Directories are durable as soon as they are made.
 // Sources: "All File Systems Are Not Created Equal" (Pillai et al. 2014) for what may become of
 // unsynced data; "Can Applications Recover from fsync Failures?" (Rebello et al. 2020) for syncs.
 #pragma once
 
 #include <array>
+#include <deque>
 #include <limits>
 #include <map>
 #include <optional>
@@ -79,7 +82,12 @@ class SimDisk final : public Disk {
 
   [[nodiscard]] std::string boot_id() override { return "boot-" + std::to_string(boot_); }
 
+  [[nodiscard]] bool overwrites_in_place(const std::string& /*directory*/) override {
+    return !is_copy_on_write_;
+  }
+
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
+  void submit_log(LogJob job, std::function<void(Status)> done) override;
 
   // --- the end of a process, and what is left of the files ------------------------------------
   // The process dies, the machine goes on.
@@ -108,6 +116,9 @@ class SimDisk final : public Disk {
 
   // Bytes in files, beyond which a write takes what fits and answers no_space.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
+
+  // Affects only overwrites_in_place().
+  void set_copy_on_write() { is_copy_on_write_ = true; }
 
   // From submit() to `done`.
   void set_latency_us(uint64_t us) { latency_us_ = us; }
@@ -164,6 +175,13 @@ class SimDisk final : public Disk {
     std::string durable;
     std::vector<Change> unsynced;
     std::optional<uint64_t> file_id;  // once the file was mapped
+    uint64_t failed_syncs = 0;
+  };
+
+  // A job of the log whose write has not run yet.
+  struct LogWrite {
+    std::function<void()> run;
+    bool is_due = false;
   };
 
   using InodePtr = std::shared_ptr<Inode>;  // shared by its names, files and pending changes
@@ -191,12 +209,13 @@ class SimDisk final : public Disk {
             std::string_view bytes = {});
   void change_name(NameChange change);
   void end_life();
+  void run_due_log_writes();
   void later(uint64_t delay_us, std::function<void()> callback);
   [[nodiscard]] Inode& existing(const std::string& path) const;
 
   [[nodiscard]] Status write(Inode& inode, const std::string& path, uint64_t offset,
                              std::span<const std::string_view> pieces);
-  [[nodiscard]] Status sync(Inode& inode, const std::string& path);
+  [[nodiscard]] Status sync(Inode& inode, const std::string& path, uint64_t& failures_seen);
   [[nodiscard]] Status truncate(Inode& inode, const std::string& path, uint64_t size);
 
   Timers& timers_;
@@ -206,6 +225,8 @@ class SimDisk final : public Disk {
   std::vector<NameChange> unsynced_names_;
   std::set<std::string> locked_;
   std::set<TimerId> jobs_;
+  std::deque<std::shared_ptr<LogWrite>> log_writes_;  // shared with their timers
+  bool is_copy_on_write_ = false;
   std::array<std::optional<Fault>, kOperations> faults_{};
   std::array<uint64_t, kOperations> counts_{};
   uint64_t capacity_ = kUnlimited;

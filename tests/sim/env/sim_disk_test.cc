@@ -50,6 +50,33 @@ std::set<std::string> outcomes(const Prepare& prepare) {
   return found;
 }
 
+TEST_CASE("sim disk: overwritten sectors reach the disk in any order", "[sim]") {
+  const std::string zeros(512, '\0');
+  const std::string first(512, 'a');
+  const std::string second(512, 'b');
+  const std::set<std::string> found = outcomes([&](DiskBench& bench) {
+    const auto file = bench.durable("/data/a", zeros + zeros);
+    REQUIRE(file->write_at(0, {{first, second}}));
+  });
+  for (const std::string& content :
+       {zeros + zeros, first + zeros, zeros + second, first + second}) {
+    CHECK(found.contains(content));
+  }
+}
+
+TEST_CASE("sim disk: each file that was open hears once of a failed fsync", "[sim]") {
+  DiskBench bench;
+  const auto first = bench.durable("/data/a", "old");
+  const auto second = bench.open("/data/a", Disk::Open::write);
+  REQUIRE(first->write_at(0, {{"new"}}));
+  bench.disk.fail(DiskStep::sync, {});
+  CHECK_FALSE(first->sync());
+  CHECK(bench.open("/data/a", Disk::Open::write)->sync());
+  CHECK_FALSE(second->sync());
+  CHECK(second->sync());
+  CHECK(bench.disk.durable_content("/data/a") == "old");
+}
+
 TEST_CASE("sim disk: it keeps what Disk promises", "[sim]") {
   DiskBench bench;
   quoris::testing::check_disk({.disk = bench.disk,

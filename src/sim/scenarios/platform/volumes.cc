@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "base/assert.h"
@@ -9,6 +10,7 @@
 #include "persistence/identity.h"
 #include "persistence/manifest.h"
 #include "persistence/paths.h"
+#include "persistence/segment.h"
 
 namespace quoris::sim {
 
@@ -19,9 +21,9 @@ std::string draw_volume_file(SimDisk& disk, SimRng& rng) {
   const std::vector<std::string> names = disk.list(Machine::kDirectory).value();
   std::vector<std::string> paths;
   for (const std::string& name : names) {
-    const bool holds_state = name.starts_with("log-") || name.starts_with("snapshot-") ||
-                             name.starts_with("raft-") || name == raft::kStateName ||
-                             name == persistence::kManifestName ||
+    const bool holds_state = persistence::parse_segment_name(name) ||
+                             name.starts_with("snapshot-") || name.starts_with("raft-") ||
+                             name == raft::kStateName || name == persistence::kManifestName ||
                              name == persistence::kIdentityName;
     const std::string path = persistence::join(Machine::kDirectory, name);
     if (holds_state && !disk.content(path).value_or("").empty()) paths.push_back(path);
@@ -80,7 +82,9 @@ void copy_volume(Machine& from, Machine& to, SimRng& rng) {
 std::string damage_volume(Machine& machine, SimRng& rng) {
   if (rng.chance(333)) return delete_from_volume(machine, rng);
   const std::string path = draw_volume_file(machine.disk(), rng);
-  const uint64_t size = machine.disk().content(path).value().size();
+  const std::string content = machine.disk().content(path).value();
+  // Damage to a segment's prewritten zeros would harm nothing.
+  const uint64_t size = std::max<uint64_t>(content.find_last_not_of('\0') + 1, 1);
   const uint64_t offset = rng.below(size);
   if (rng.chance(500)) {
     machine.disk().flip_byte(path, offset);
