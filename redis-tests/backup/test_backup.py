@@ -90,6 +90,22 @@ class Backup(ServerTest):
                                              capture_output=True)
                     self.assertEqual(checked.returncode, 1)
 
+    def test_a_copy_that_the_writer_overtakes_has_no_hole(self):
+        server = start_quoris("--appendfsync", "always")
+        self.addCleanup(server.stop)
+        client = self.enterContext(server.client())
+        for number in range(20):
+            client.call("SET", f"key:{number}", f"value {number}")
+        # cp has read zeros where later writes went, and then the writes behind those.
+        leave_a_hole = ('cp() { command cp "$@"; [[ $2 == *.qlog ]] || return 0; '
+                        'dd if=/dev/zero of="$3/${2##*/}" bs=1 seek=500 count=100 conv=notrunc; }; '
+                        'export -f cp; exec "$@"')
+        copy = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "copy")
+        for words in (["bash", "-c", leave_a_hole, "bash", BACKUP, server.folder, copy],
+                      [QUORIS, "check", copy]):
+            done = subprocess.run(words, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def test_without_a_log_it_needs_a_snapshot_and_warns(self):
         server = start_quoris("--appendonly", "no", "--save", "3600 1")
         self.addCleanup(server.stop)

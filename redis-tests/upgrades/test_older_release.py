@@ -18,11 +18,12 @@ from support.fixtures.counters import Ends
 from support.fixtures.replicaof import PATIENCE_S, MovingTest, info_of
 from support.fixtures.transactions import repeating, run_multi
 from support.following import RawFollower
-from support.harness import QUORIS, quoris_is_oracle, start_quoris
-from support.releases import older_release, start_release
+from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
+from support.releases import older_release, roll_back, start_release
 
 KEYS = 240
 DATABASES = (0, 9)
+REFUSAL = "written by a later version (format 14; this version supports 13)"
 
 
 def setUpModule():
@@ -100,17 +101,6 @@ class OlderRelease:
         node.begin(bare=bare)
         self.wait_in_service(cluster, node)
 
-    def restart_all_as(self, cluster, binary):
-        for node in cluster.up:
-            node.kill()
-        for node in cluster.nodes:
-            node.binary = binary
-            node.begin()
-        cluster.wait_agreed(len(cluster.nodes), 2 * JOIN_S)
-        cluster.wait_settled(2 * JOIN_S)
-        for node in cluster.nodes:
-            cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
-
     def restart_standalone(self, program):
         self.server.kill()
         self.server.binary = program
@@ -126,7 +116,7 @@ class OlderRelease:
 class AnyLayout(OlderRelease):
     """For one partition and for many."""
 
-    def test_the_older_release_opens_all_that_is_written_before_the_last_upgrade(self):
+    def test_a_rollback_in_mid_upgrade_keeps_all_that_was_written(self):
         cluster = self.older_cluster(3)
         *upgraded, last = cluster.nodes
         for node in upgraded:
@@ -139,11 +129,20 @@ class AnyLayout(OlderRelease):
             self.fill(client)
         self.move_and_rename(first, "key:moved", 500)
         first.call(*"FT.CREATE index SCHEMA tag TAG".split())
-        first.call("SAVE")  # the other node keeps its log
         wanted = data_of(first)
-        self.restart_all_as(cluster, self.older)
-        self.check_same(cluster.nodes, wanted)
+        last.begin()
+        self.wait_in_service(cluster, last)
+        for node in upgraded:
+            with last.client() as writer, repeating(lambda: writer.call("INCR", "counter")):
+                roll_back(cluster, node)
+            self.check_same(cluster.nodes, wanted)
+        counted = last.ask("GET", "counter")
+        last.kill()  # only the refilled nodes are left
+        cluster.wait(lambda: first.ask("GET", "counter") == counted, "they serve", DOWN_S + JOIN_S)
+        self.check_same(upgraded, wanted)
         self.assertEqual(first.ask("FT._LIST"), ["index"])
+        for node in upgraded:
+            self.assertNotRegex(node.output(), "quarantine|may be lost|malformed message")
 
     def test_an_upgrade_node_by_node_loses_no_request(self):
         """Counters use all nodes, and reconnect. Another client writes every type through a node
@@ -232,7 +231,7 @@ class Sharded(AnyLayout, MovingTest, Ends):
                     else:
                         self.assertEqual(client.call(*command), count)
 
-    def test_an_upgrade_moves_no_replica_and_can_be_undone(self):
+    def test_an_upgrade_moves_no_replica(self):
         cluster = self.cluster(0, "--partitions", "16")
         for host in "1123":
             node = cluster.add()
@@ -249,8 +248,6 @@ class Sharded(AnyLayout, MovingTest, Ends):
         before = placement()
         for node in cluster.nodes:
             self.restart_as(cluster, node, QUORIS)
-        for binary in (self.older, QUORIS):
-            self.restart_as(cluster, first, binary)
         self.assertEqual(placement(), before)
         for node in cluster.nodes:
             node.environment["QUORIS_HOST_ID"] = f"host-{node.host}"
@@ -339,16 +336,24 @@ class Sharded(AnyLayout, MovingTest, Ends):
         self.leave(cluster, joined)
         self.end_count(cluster, counters)
 
-    def test_the_earlier_one_opens_what_this_one_wrote(self):
+    def test_a_standalone_node_returns_to_the_older_release_by_a_backup(self):
         self.server = start_quoris("--appendonly", "yes")
         self.addCleanup(self.server.stop)
         with self.server.client() as client:
             self.fill(client)
             wanted = contents(client)
-        for program in (self.older, QUORIS):
-            self.assertTrue(self.restart_standalone(program), self.server.output())
-            with self.server.client() as client:
-                self.assertEqual(contents(client), wanted)
+        self.assertFalse(self.restart_standalone(self.older))
+        self.assertIn(REFUSAL, self.server.output())
+        self.assertTrue(self.restart_standalone(QUORIS), self.server.output())
+        older = Server(self.older)
+        self.addCleanup(older.stop)
+        backup = os.path.join(older.folder, "backup")
+        for words in (["backup", backup, "--from", f"127.0.0.1:{self.server.port}"],
+                      ["restore", backup, "--to", f"127.0.0.1:{older.port}"]):
+            done = subprocess.run([QUORIS, *words], capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        with older.client() as client:
+            self.assertEqual(contents(client), wanted)
 
 
 class Unsplit(AnyLayout, MovingTest, Ends):
@@ -386,10 +391,23 @@ class Unsplit(AnyLayout, MovingTest, Ends):
         self.follow(upgraded[0], source)
         self.assertIn("lacks data", upgraded[0].reply("REPLICAOF", "NO", "ONE"))
         for node in upgraded:
-            self.restart_as(cluster, node, self.older)
+            roll_back(cluster, node)
         client.call("SET", "key", "later")
         cluster.wait(lambda: older.ask("GET", "key") == "later", "it still follows", PATIENCE_S)
         self.assertEqual(info_of(source, "stats")["sync_full"], "1")
+
+    def test_the_older_release_refuses_an_upgraded_directory(self):
+        cluster = self.older_cluster(3)
+        node = cluster.nodes[-1]
+        self.restart_as(cluster, node, QUORIS)
+        self.assertEqual(node.terminate(), 0)
+        node.binary = self.older
+        status, output = node.run_to_the_end()
+        self.assertNotEqual(status, 0)
+        self.assertIn(REFUSAL, output)
+        node.binary = QUORIS
+        node.begin()
+        self.wait_in_service(cluster, node)
 
     def test_a_setting_reaches_the_other_release(self):
         cluster = self.older_cluster(3)

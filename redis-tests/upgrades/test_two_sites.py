@@ -12,7 +12,7 @@ from support.fixtures.transactions import repeating
 from support.following import PATIENCE_S, FollowingTest, catch_up, follow, full_syncs
 from support.generators.random_writes import Features, RandomWrites
 from support.harness import QUORIS, clean_environment, need_quoris
-from support.releases import older_release, start_release
+from support.releases import older_release, roll_back, start_release
 
 LISTS = 8
 PAUSE_S = 0.05  # between the rounds of writes
@@ -56,15 +56,22 @@ class TwoSites(FollowingTest, ToolTest):
                 yield
             self.write_round(client)
 
+    def restart_as(self, binary, node):
+        self.assertEqual(node.terminate(), 0)
+        self.assertNotRegex(node.output(), "malformed message|shutdown-timeout has passed")
+        node.binary = binary
+        node.begin()
+
     def install(self, binary, site, nodes=None):
         """Restarts these nodes, or all, one at a time and under writes."""
         for node in nodes or site.nodes:
             with self.writing(self.source.others(node)[0]):
                 self.syncs_of_ended_processes += full_syncs([node])
-                self.assertEqual(node.terminate(), 0)
-                self.assertNotRegex(node.output(), "malformed message|shutdown-timeout has passed")
-                node.binary = binary
-                node.begin()
+                if binary == self.older:
+                    self.assertNotIn("malformed message", node.output())
+                    roll_back(site, node)
+                else:
+                    self.restart_as(binary, node)
                 wait_in_service(site)
             if self.standby.up:
                 self.check_standby()
