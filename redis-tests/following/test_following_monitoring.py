@@ -52,7 +52,7 @@ class Monitoring(ToolTest, FollowingTest):
             self.assertIn(b"can't follow itself", client.raw("REPLICAOF", other.host, other.port))
         call(node, "SET", "key", "kept")
         call(node, "REPLCONF", "cluster-id", "another")
-        call(node, "REPLICAOF", "localhost", other.port)
+        call(node, "REPLICAOF", "localhost", other.port, "FORCE")
         wait_until(lambda: "can't follow itself" in info_of(node).get("master_link_problem", ""),
                    "the link is refused", PATIENCE_S)
         self.assertEqual(info_of(node)["master_link_status"], "down")

@@ -49,7 +49,7 @@ class Standalone(FollowingTest):
     def test_a_mistyped_address_can_be_undone(self):
         node = self.site()[0]
         for count in 1, 2:  # without keys, and with one
-            call(node, "REPLICAOF", "127.0.0.1", self.closed_port())
+            call(node, "REPLICAOF", "127.0.0.1", self.closed_port(), "FORCE")
             self.assertEqual(promote(node), "+OK")
             self.assertEqual(call(node, "INCR", "n"), count)
 
@@ -61,7 +61,7 @@ class Standalone(FollowingTest):
         catch_up(third, source)
         for node in *second, third:
             self.assertIn("lacks data of its source (already at the source", promote(node))
-        follow(third, self.redis())
+        follow(third, self.redis(), "FORCE")
         self.assertEqual(promote(third), "+OK", "after a whole copy")
 
     def test_a_backup_records_missing_data(self):

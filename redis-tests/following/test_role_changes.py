@@ -61,8 +61,8 @@ class TwoSites(FollowingTest):
         self.addCleanup(node.stop)
         return node
 
-    def link(self, source, standby):
-        follow(standby[-1], source[-1])
+    def link(self, source, standby, *options):
+        follow(standby[-1], source[-1], *options)
         catch_up(standby[0], source[0])
         await_roles(source, standby)
 
@@ -178,6 +178,28 @@ class Standalone(TwoSites):
             replay.read_to_end()
         self.assertEqual(new.call("LRANGE", "list", 0, -1), [b"shared", b"new", b"old", large])
         self.switch_over([standby], site)
+
+    def test_a_fail_back_beyond_the_backlog_needs_force(self):
+        site, standby = self.site("--repl-backlog-size", "64kb"), self.node()
+        self.link(site, [standby])
+        call(standby, "REPLICAOF", "NO", "ONE")
+        for number in range(40):
+            call(site[0], "SET", f"own {number}", "x" * 500_000)
+        call(site[-1], "REPLICAOF", "127.0.0.1", standby.port)
+        await_field(site[-1], "master_link_needs_operator", "1")
+        self.assertEqual(call(site[0], "DBSIZE"), 41)
+        self.link([standby], site, "FORCE")
+        self.assert_same(site[0], standby)
+
+    def test_keys_of_another_history_need_force(self):
+        site, first, second = self.site(), self.node(), self.redis()
+        call(site[0], "SET", "own", 1)
+        self.assertIn("Add FORCE", ask(site[0], "REPLICAOF", "127.0.0.1", first.port))
+        self.link([first], site, "FORCE")
+        call(second, "SET", "other", 1)
+        call(site[0], "REPLICAOF", "127.0.0.1", second.port)
+        await_field(site[0], "master_link_needs_operator", "1")
+        self.assertEqual(call(site[0], "KEYS", "*"), [b"token"])
 
 
 class OnePartition(Standalone):
@@ -297,7 +319,7 @@ class Safeguards(TwoSites):
         cluster.wait_agreed(1)
         token = ask(source, "GET", "token")
         wait_until(lambda: ask(member, "GET", "token") == token, "it has the keys", PATIENCE_S)
-        self.link([member], [source])
+        self.link([member], [source], "FORCE")
         self.assert_same(source, member)
 
     def test_a_follower_of_redis_goes_by_its_configuration(self):

@@ -436,7 +436,7 @@ class Checks(CopyTest):
         write(source, "SELECT 19", "SET far 1")
         self.copy(source, target, "--overwrite", status=2, says="database 19 has keys")
         self.assertEqual(call(target, "DBSIZE"), 0)
-        call(target, "REPLICAOF", "127.0.0.1", free_port())
+        call(target, "REPLICAOF", "127.0.0.1", free_port(), "FORCE")
         self.copy(source, target, "--overwrite", status=2, says="target: it is a replica")
 
     def test_a_sentinel_is_refused(self):

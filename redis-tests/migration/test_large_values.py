@@ -54,7 +54,7 @@ class LargeValues(ToolTest, MovingTest):
 
         standby = self.server(start_quoris, *LIMITS, *CLIENT_LIMITS, "--appendonly", "yes")
         call(standby, "SET", "old", "so the snapshot is staged")
-        self.follow(standby, origin)
+        self.follow(standby, origin, "FORCE")
         self.switch(standby)
         self.check_peak("REPLICAOF", origin, standby)
 

@@ -26,7 +26,7 @@ class ReplicaofTest(MovingTest):
         writer = Writer(source, KEYS, databases=3)
         writer.fill()
         writer.start()
-        self.follow(target, source)
+        self.follow(target, source, "FORCE")
         seen = writer.written
         wait_until(lambda: writer.written > seen + 20_000, "it goes on writing", PATIENCE_S)
         with target.client() as client:

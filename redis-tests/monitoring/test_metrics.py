@@ -84,7 +84,7 @@ class Alone(ServerTest, MetricsTest):
         source = Server(ORACLE, "--repl-diskless-sync-delay", "0")
         self.addCleanup(source.stop)
         self.assertIsNone(link())
-        self.client.call("REPLICAOF", "127.0.0.1", source.port)
+        self.client.call("REPLICAOF", "127.0.0.1", source.port, "FORCE")
         self.addCleanup(self.client.call, "REPLICAOF", "NO", "ONE")
         labels = f'master_host="127.0.0.1",master_port="{source.port}"'
         wait_until(lambda: link() == {labels: 1}, "the link is up")

@@ -272,7 +272,7 @@ class Sites(ToolTest):
         master.ask("DEL", "key")
         self.quoris("copy", url(self.target), url(member))
         self.assertEqual(master.ask("GET", "key"), "value")
-        follow(self.target, member)
+        follow(self.target, member, "FORCE")
         cluster.wait(lambda: "is not a replica" in master.reply(
             "FAILOVER", "TO", member.host, member.port), "a member is no target", PATIENCE_S)
 

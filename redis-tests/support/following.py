@@ -27,8 +27,8 @@ def wait_for_link(follower):
                PATIENCE_S)
 
 
-def follow(follower, source):
-    call(follower, "REPLICAOF", "127.0.0.1", source.port)
+def follow(follower, source, *options):
+    call(follower, "REPLICAOF", "127.0.0.1", source.port, *options)
     wait_for_link(follower)
 
 

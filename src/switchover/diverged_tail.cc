@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "persistence/paths.h"
 #include "sites/journal/journal_client.h"
@@ -22,6 +23,7 @@ constexpr uint64_t kTailWindowBytes = uint64_t{256} << 10;
 constexpr uint64_t kTailOverlapBytes = 64;  // longer than any SELECT or PING
 constexpr uint64_t kTailRetryNs = 5 * kNsPerSecond;
 constexpr int kTailProbesMax = 5;
+constexpr int kExactTailProbesMax = 60;  // because giving up stops the link
 
 // Returns the command of two one-line words with which `text` begins, or nothing if it is cut off.
 std::string_view two_word_command(std::string_view text) {
@@ -48,8 +50,8 @@ std::optional<uint64_t> common_history_end(const store::JournalStatus& own, cons
 
 }  // namespace
 
-DivergedTail::DivergedTail(SwitchoverParts& node, SourceSetting source)
-    : node_(node), source_(std::move(source)) {
+DivergedTail::DivergedTail(SwitchoverParts& node, SourceSetting source, HistoryQuestion question)
+    : node_(node), source_(std::move(source)), question_(std::move(question)) {
   if (node.storage.durability().directory() == nullptr) stage_ = Stage::done;
 }
 
@@ -57,8 +59,9 @@ std::string DivergedTail::path_of(std::string_view name) const {
   return persistence::join(node_.storage.durability().directory()->path(), name);
 }
 
-bool DivergedTail::advance() {
-  if (is_busy_ || node_.runtime.env().clock.monotonic_ns() < retry_ns_) return false;
+HistoryVerdict DivergedTail::advance() {
+  if (is_busy_ || node_.runtime.env().clock.monotonic_ns() < retry_ns_)
+    return HistoryVerdict::pending;
   if (stage_ == Stage::status) {
     ask({}, &DivergedTail::on_status);
   } else if (stage_ == Stage::probe) {
@@ -70,7 +73,8 @@ bool DivergedTail::advance() {
   } else if (stage_ == Stage::copy) {
     commit();
   }
-  return stage_ == Stage::done;
+  if (stage_ == Stage::refused) return HistoryVerdict::keep;
+  return stage_ == Stage::done ? HistoryVerdict::discard : HistoryVerdict::pending;
 }
 
 void DivergedTail::ask(JournalRequest request, Handler handler) {
@@ -93,7 +97,8 @@ void DivergedTail::read(uint64_t from, uint64_t to, Handler handler) {
 
 void DivergedTail::on_status(const JournalAnswer& answer) {
   status_ = answer.status;
-  stage_ = status_.is_on() ? Stage::probe : Stage::done;
+  stage_ = question_.must_be_exact ? Stage::refused : Stage::done;
+  if (status_.is_on()) stage_ = Stage::probe;
   written_ = 0;
   is_exact_ = true;
   pending_.clear();
@@ -105,11 +110,15 @@ void DivergedTail::locate() {
   const std::optional<PeerState> peer = probe_->state();
   if (!peer) return;
   probe_.reset();
-  if (peer->contact != PeerState::Contact::answered && ++probes_ < kTailProbesMax) {
+  const std::optional<uint64_t> common = common_history_end(status_, *peer);
+  // A source that is restarting doesn't show its ids yet.
+  const bool is_conclusive = peer->contact == PeerState::Contact::answered &&
+                             (common || peer->id.empty() || peer->id == question_.offered_id);
+  if (!is_conclusive &&
+      ++probes_ < (question_.must_be_exact ? kExactTailProbesMax : kTailProbesMax)) {
     retry_ns_ = node_.runtime.env().clock.monotonic_ns() + kNsPerSecond;
     return;
   }
-  const std::optional<uint64_t> common = common_history_end(status_, *peer);
   if (!common) return copy_retained();
   start_ = position_ = window_ = *common;
   stage_ = start_ == status_.end ? Stage::done : Stage::database;
@@ -150,6 +159,11 @@ void DivergedTail::on_earlier_bytes(const JournalAnswer& answer) {
 }
 
 void DivergedTail::copy_retained() {
+  if (question_.must_be_exact && !QUORIS_PLANTED("roles: a fail-back saves only some writes")) {
+    if (written_ > 0) static_cast<void>(node_.runtime.env().disk.remove(temporary_));
+    stage_ = Stage::refused;
+    return;
+  }
   is_exact_ = false;
   start_ = position_ = status_.first;
   written_ = 0;

@@ -3,6 +3,7 @@
 //
 // The source's INFO says where the histories part. If it doesn't, or that offset is no longer
 // retained, the file has what the journal holds in memory, and its name ends in -inexact.aof.
+// If the tail must be exact, the full sync is refused instead.
 // A disk error delays the full sync. Memory: one read of the journal.
 #pragma once
 
@@ -17,6 +18,7 @@
 #include "base/weak_self.h"
 #include "server/runtime/source_setting.h"
 #include "server/storage/journal_protocol.h"
+#include "sites/replicaof/history_check.h"
 #include "store/journal/command_scanner.h"
 #include "switchover/peer_probe.h"
 
@@ -28,15 +30,15 @@ inline constexpr std::string_view kDivergedTailPrefix = "diverged-";
 
 class DivergedTail {
  public:
-  DivergedTail(SwitchoverParts& node, SourceSetting source);
+  DivergedTail(SwitchoverParts& node, SourceSetting source, HistoryQuestion question);
 
   [[nodiscard]] const SourceSetting& source() const { return source_; }
 
-  // The caller polls this. Returns true when the file is durable, or there is nothing to save.
-  [[nodiscard]] bool advance();
+  // The caller polls this. Returns `discard` when the file is durable, or there is nothing to save.
+  [[nodiscard]] HistoryVerdict advance();
 
  private:
-  enum class Stage : uint8_t { status, probe, database, copy, done };
+  enum class Stage : uint8_t { status, probe, database, copy, done, refused };
 
   using Handler = void (DivergedTail::*)(const JournalAnswer&);
 
@@ -54,6 +56,7 @@ class DivergedTail {
 
   SwitchoverParts& node_;
   SourceSetting source_;
+  HistoryQuestion question_;
   Stage stage_ = Stage::status;
   bool is_busy_ = false;
   uint64_t retry_ns_ = 0;

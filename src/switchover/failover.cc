@@ -14,7 +14,12 @@
 namespace quoris::server {
 
 Failover::Failover(SwitchoverParts& node) : node_(node), role_file_(node.runtime, node.storage) {
-  node.replicaof.may_discard_history = [this] { return may_discard_history(); };
+  node.replicaof.may_discard_history = [this](const HistoryQuestion& question) {
+    return may_discard_history(question);
+  };
+  node.replicaof.store_role = [this] {
+    return !role_file_.exists() || role_file_.store(node_.runtime.upstream().source).has_value();
+  };
   node.replicaof.on_following_quoris = [this] {
     static_cast<void>(role_file_.store(node_.runtime.upstream().source));  // tick() retries
   };
@@ -30,7 +35,10 @@ Status Failover::restore_role() {
   }
   node_.replicaof.look();
   std::optional<SourceSetting>& followed = node_.runtime.upstream().source;
-  if (source && followed) followed->other_addresses = source->other_addresses;
+  if (source && followed) {
+    followed->other_addresses = source->other_addresses;
+    followed->is_unconfirmed = source->is_unconfirmed;
+  }
   return ok();
 }
 
@@ -144,11 +152,12 @@ bool Failover::keeps_role() const {
   return role_file_.exists() || (source && source->is_guarded && node_.replicaof.status().is_up());
 }
 
-bool Failover::may_discard_history() {
+HistoryVerdict Failover::may_discard_history(const HistoryQuestion& question) {
   const std::optional<SourceSetting>& source = node_.runtime.upstream().source;
-  if (!source || QUORIS_PLANTED("roles: diverged writes are not saved")) return true;
+  if (!source || QUORIS_PLANTED("roles: diverged writes are not saved"))
+    return HistoryVerdict::discard;
   if (!tail_ || !source->is_same_link(tail_->source()))
-    tail_ = std::make_unique<DivergedTail>(node_, *source);
+    tail_ = std::make_unique<DivergedTail>(node_, *source, question);
   return tail_->advance();
 }
 

@@ -71,7 +71,7 @@ class Failover {
  private:
   void apply(Switchover phase);
   void abort_if_abandoned();
-  [[nodiscard]] bool may_discard_history();
+  [[nodiscard]] HistoryVerdict may_discard_history(const HistoryQuestion& question);
 
   SwitchoverParts& node_;
   RoleFile role_file_;

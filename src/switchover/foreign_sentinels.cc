@@ -63,7 +63,8 @@ bool ForeignSentinels::answer(ContextOf<SwitchoverParts> context, const InfoText
   awaited_since_ns_ = node_.runtime.env().clock.monotonic_ns();
   const Session& session = context.session();
   const bool is_standalone = node_.runtime.cluster() == nullptr;
-  // A standalone master that has never followed anything is an ordinary Redis to Sentinel.
+  // A standalone master that has never followed anything is an ordinary Redis to Sentinel, whose
+  // SLAVEOF has no FORCE.
   if (is_standalone && !node_.failover->has_followed()) return false;
   if (session.in_multi() || session.in_exec()) return false;
   const std::string& name = context.command().full_name;

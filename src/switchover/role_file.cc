@@ -81,7 +81,8 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
   if (followed.empty()) return source;
   source = SourceSetting{.address = runtime_.values().replicaof,
                          .handover_id = field("handover"),
-                         .is_handover_forced = field("forced") == "yes"};
+                         .is_handover_forced = field("forced") == "yes",
+                         .is_unconfirmed = field("unconfirmed") == "yes"};
   for (const std::string& word :
        split_arguments(field("members")).value_or(std::vector<std::string>())) {
     if (const Result<HostPort> address = parse_host_port(word))
@@ -108,6 +109,7 @@ Status RoleFile::store(const std::optional<SourceSetting>& source) {
     record.add("handover", source->handover_id);
     record.add("forced", source->is_handover_forced ? "yes" : "no");
   }
+  if (source && source->is_unconfirmed) record.add("unconfirmed", "yes");
   if (source && !source->other_addresses.empty()) {
     std::vector<std::string> members(source->other_addresses.size());
     std::ranges::transform(source->other_addresses, members.begin(), format_host_port);

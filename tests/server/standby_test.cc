@@ -22,12 +22,25 @@ std::string request(std::initializer_list<std::string_view> words) {
 }
 
 struct Standby {
-  explicit Standby(std::string_view source_kind = "+QUORIS") : kind(source_kind) {
+  struct Unlinked {};
+
+  explicit Standby(Unlinked /*tag*/, std::string_view source_kind = "+QUORIS") : kind(source_kind) {
     machine.edge().outgoing = &source;
     REQUIRE(machine.start());
+  }
+
+  explicit Standby(std::string_view source_kind = "+QUORIS") : Standby(Unlinked{}, source_kind) {
     REQUIRE(ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     await_psync();
     offer_copy(kId, "0");
+  }
+
+  // Restarts the node with this value of the setting `replicaof`.
+  void configure_source(const std::string& address = "source 6379") {
+    Settings& settings = machine.node().runtime().settings();
+    machine.kill();
+    REQUIRE(settings.take_over(*find_setting("replicaof"), address));
+    REQUIRE(machine.start());
   }
 
   std::string ask(std::initializer_list<std::string_view> words) { return machine.ask(words); }
@@ -160,7 +173,7 @@ TEST_CASE("standby: a promotion keeps the history, and a former source offers it
   CHECK(standby.journal().end == own.end + increment.size());
 }
 
-TEST_CASE("standby: a source with a new history needs a repeated REPLICAOF", "[replica]") {
+TEST_CASE("standby: a source with a new history needs REPLICAOF with FORCE", "[replica]") {
   fails_with("server: a standby copies a source that has lost its data");
   Standby standby;
   standby.source.hang_up();
@@ -180,11 +193,50 @@ TEST_CASE("standby: a source with a new history needs a repeated REPLICAOF", "[r
   standby.offer_copy(kMark, "2");
   REQUIRE(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
   CHECK(standby.shows("master_link_needs_operator:1"));
-  CHECK(standby.ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  CHECK(standby.ask({"REPLICAOF", "source", "6379", "FORCE"}) == "+OK\r\n");
   standby.await_psync();
   standby.offer_copy(kMark, "2");
   CHECK(standby.ask({"GET", "n"}) == "$1\r\n2\r\n");
   CHECK(standby.shows("master_link_needs_operator:0"));
+}
+
+TEST_CASE("standby: keys of another history are replaced only by FORCE", "[replica]") {
+  fails_with("server: a full sync replaces keys of another history");
+  Standby standby(Standby::Unlinked{});
+  standby.ask({"SET", "n", "own"});
+  CHECK_THAT(standby.ask({"REPLICAOF", "source", "6379"}), Catch::Contains("Add FORCE"));
+  auto sentinel = standby.machine.connect();
+  standby.machine.ask(sentinel, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+  CHECK_THAT(standby.machine.ask(sentinel, {"SLAVEOF", "source", "6379"}),
+             Catch::Contains("Add FORCE"));
+  CHECK(standby.shows("role:master"));
+
+  standby.configure_source();
+  standby.await_psync();
+  standby.offer_copy(kId, "0");
+  REQUIRE(standby.ask({"GET", "n"}) == "$3\r\nown\r\n");
+  CHECK(standby.shows("master_link_needs_operator:1"));
+  REQUIRE(standby.ask({"REPLICAOF", "source", "6379", "FORCE"}) == "+OK\r\n");
+  standby.await_psync();
+  standby.offer_copy(kId, "0");
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+}
+
+TEST_CASE("standby: a fail-back that can't save its writes needs FORCE", "[replica]") {
+  fails_with("roles: a fail-back saves only some writes");
+  Standby standby;
+  REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  REQUIRE(standby.ask({"INCR", "n"}) == ":1\r\n");
+  REQUIRE(standby.ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  standby.await_psync();
+  standby.offer_copy(kMark, "7");
+  // The probe learns that the source has never had this site's ids.
+  standby.source.accept();
+  const std::string info = fmt::format("\r\nmaster_replid:{}\r\n", kMark);
+  standby.say(fmt::format("+PONG\r\n${}\r\n{}\r\n+OK\r\n", info.size(), info));
+  standby.machine.advance_ms(500);
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK(standby.shows("master_link_needs_operator:1"));
 }
 
 TEST_CASE("standby: a command from Quoris that fails stops the link before it", "[replica]") {
@@ -289,11 +341,21 @@ TEST_CASE("standby: Sentinel repoints it only while it follows Redis", "[replica
   sentinel = send_slaveof("source", "6380");
   CHECK(standby.shows("role:master"));
   CHECK(machine.ask(sentinel, {"PING"}).starts_with("-ERR"));
-  standby.ask({"REPLICAOF", "source", "6380"});
+  standby.ask({"REPLICAOF", "source", "6380", "FORCE"});
   CHECK(machine.ask(sentinel, {"PING"}) == "+PONG\r\n");
 }
 
-TEST_CASE("standby: Sentinel can demote a node that has never followed", "[replica]") {
+TEST_CASE("standby: Sentinel's failover may take a full sync", "[replica]") {
+  Standby standby("-ERR unknown");
+  auto sentinel = standby.machine.connect();
+  standby.machine.ask(sentinel, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+  REQUIRE(standby.machine.ask(sentinel, {"SLAVEOF", "source", "6380"}) == "+OK\r\n");
+  standby.await_psync();
+  standby.offer_copy(kMark, "2");
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("standby: Sentinel can demote an empty node that has never followed", "[replica]") {
   DurableMachine machine;
   REQUIRE(machine.start());
   auto sentinel = machine.connect();

@@ -110,13 +110,13 @@ void end_cluster_source(NodeContext& context, bool is_forced) {
   change_map(context, {step, &remove_obsolete_loading_flag}, {}, fence);
 }
 
-void begin_cluster_source(NodeContext& context, const HostPort& address) {
+void begin_cluster_source(NodeContext& context, const HostPort& address, bool is_forced) {
   Modules& node = context.node();
   // Shared by the step and the reply, which both outlive this call.
   const auto was_followed = std::make_shared<bool>(false);
   const auto is_refused = std::make_shared<bool>(false);
   const bool is_sentinel = is_foreign_sentinel(context.session());
-  const auto step = [&node, address, was_followed, is_refused, is_sentinel](
+  const auto step = [&node, address, was_followed, is_refused, is_sentinel, is_forced](
                         const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
     const member::Member& cluster = *node.runtime.cluster();
     const std::string name(kSourceSetting);
@@ -127,8 +127,10 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     const SourceStatus link = node.replicaof.status();
     const bool is_stopped = present && (present->is_stopped || link.needs_operator);
     *was_followed = present && present->address == address && !is_stopped &&
-                    !present->is_promoting && present->handover_id.empty();
-    SourceSetting wanted{.address = address, .holder = cluster.number(), .home = cluster.number()};
+                    !present->is_promoting && present->handover_id.empty() &&
+                    !(is_forced && present->is_unconfirmed);
+    SourceSetting wanted = chosen_source(address, present, is_forced, is_sentinel);
+    wanted.holder = wanted.home = cluster.number();
     // A node claims the link once it replicates data.
     if (node.runtime.replication() == nullptr) {
       if (*was_followed) return std::nullopt;
@@ -163,7 +165,7 @@ void set_cluster_source(NodeContext& context, const std::optional<HostPort>& sou
     return context.reply().error(command::errors::kNewcomer);
   }
   if (!context.may_block()) return context.reply().error(command::errors::kNotInMulti);
-  if (source) return begin_cluster_source(context, *source);
+  if (source) return begin_cluster_source(context, *source, is_forced);
   end_cluster_source(context, is_forced);
 }
 

@@ -16,9 +16,11 @@
 #include "monitoring/verdict/node_conditions.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
+#include "server/storage/local_journal.h"
 #include "sites/jobs/job.h"
 #include "sites/jobs/migration.h"
 #include "sites/replicaof/replicaof.h"
+#include "sites/replicaof/site_keys.h"
 #include "sites/replicaof/source_link.h"
 #include "switchover/failover.h"
 #include "switchover/foreign_sentinels.h"
@@ -48,6 +50,25 @@ std::string promotion_error(Modules& node) {
          "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
 }
 
+// Only a journal can show that a source has this site's history. With one, the link decides.
+bool has_only_own_keys(Modules& node) {
+  return !node.replicaof.is_active() && !node.runtime.is_copying_source() &&
+         !node.storage.journal().is_on() && holds_keys(node.storage);
+}
+
+void set_standalone_source(NodeContext& context, const std::optional<SourceSetting>& source) {
+  Modules& node = context.node();
+  if (const Status stored = node.failover->note_replicaof(source); !stored)
+    return context.reply().error("ERR the role can't be stored: " + stored.error().message);
+  static_cast<void>(node.runtime.settings().take_over(
+      *find_setting("replicaof"),
+      source ? fmt::format("{} {}", source->address.host, source->address.port) : ""));
+  node.replicaof.look();
+  if (source && node.replicaof.is_active()) node.replicaof.set_consent(*source);
+  node.failover->notice_demotion();
+  context.reply().ok();
+}
+
 }  // namespace
 
 void handle_replicaof(NodeContext& context) {
@@ -58,7 +79,7 @@ void handle_replicaof(NodeContext& context) {
   const SettingRow& row = *find_setting("replicaof");
   const bool ends =
       command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
-  const bool is_forced = ends && context.count() == 4 && command::is(context.argument(3), "FORCE");
+  const bool is_forced = context.count() == 4 && command::is(context.argument(3), "FORCE");
   if (context.count() > 3 && !is_forced) {
     return context.reply().error(errors::wrong_arity(context.command().full_name));
   }
@@ -76,9 +97,15 @@ void handle_replicaof(NodeContext& context) {
   if (!ends && is_own_cluster_address(node.runtime, wanted.replicaof)) {
     return context.reply().error(kFollowsItself);
   }
+  if (!ends && !is_forced && has_only_own_keys(node)) {
+    return context.reply().error(
+        "ERR a full sync would replace the keys here. Add FORCE to REPLICAOF to discard them");
+  }
   Replicaof& replica = node.replicaof;
+  const SourceSetting chosen = chosen_source(wanted.replicaof, node.runtime.upstream().source,
+                                             is_forced, is_foreign_sentinel(context.session()));
   const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
-  if (is_followed && node.runtime.cluster() == nullptr && !replica.repeat()) {
+  if (is_followed && node.runtime.cluster() == nullptr && !replica.repeat(is_forced)) {
     return context.reply().raw(kAlreadyConnectedReply);
   }
   node.runtime.log().write(LogLevel::warning, "REPLICAOF {}{} requested by client {}",
@@ -88,14 +115,7 @@ void handle_replicaof(NodeContext& context) {
     return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof),
                               is_forced);
   }
-  const Status stored = node.failover->note_replicaof(
-      ends ? std::nullopt : std::optional(SourceSetting{.address = wanted.replicaof}));
-  if (!stored)
-    return context.reply().error("ERR the role can't be stored: " + stored.error().message);
-  static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
-  replica.look();
-  node.failover->notice_demotion();
-  context.reply().ok();
+  set_standalone_source(context, ends ? std::nullopt : std::optional(chosen));
 }
 
 namespace {

@@ -18,6 +18,7 @@ namespace {
 constexpr auto kHostPort = std::to_array<Argument>({
     {.name = "host"},
     {.name = "port", .type = ArgumentType::integer},
+    optional_word("force", "FORCE"),
 });
 
 constexpr auto kNoOne = std::to_array<Argument>({
@@ -43,7 +44,9 @@ constexpr CommandSpec copy_of(std::string_view name, std::string_view since) {
   row.group = CommandGroup::server;
   row.since = since;
   row.complexity = "O(1)";
-  row.summary = "Makes the server a replica of a running Redis, or ends the replication.";
+  row.summary =
+      "Makes the server a replica of a running Redis, or ends the replication. FORCE accepts a "
+      "loss of data.";
   row.arguments = kSource;
   row.node_handler = &handle_replicaof;
   return row;

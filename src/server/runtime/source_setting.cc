@@ -19,6 +19,8 @@ constexpr auto kSourceFlags = std::to_array<std::pair<std::string_view, bool Sou
      {"demoted", &SourceSetting::was_demoted},
      {"guarded", &SourceSetting::is_guarded},
      {"redirected", &SourceSetting::is_redirected},
+     {"unconfirmed", &SourceSetting::is_unconfirmed},
+     {"replacing", &SourceSetting::may_replace},
      {"stopped", &SourceSetting::is_stopped}});
 constexpr std::string_view kHandoverTag = "handover=";
 constexpr std::string_view kOtherAddressTag = "also=";
@@ -35,6 +37,14 @@ void read_source_state(std::string_view word, SourceSetting& source) {
 }
 
 }  // namespace
+
+SourceSetting chosen_source(const HostPort& address, const std::optional<SourceSetting>& present,
+                            bool is_forced, bool is_sentinel) {
+  const bool is_vouched_for = is_sentinel && present && !present->is_unconfirmed;
+  return {.address = address,
+          .is_unconfirmed = !is_forced && !is_vouched_for,
+          .may_replace = is_forced};
+}
 
 std::optional<SourceSetting> source_in(const topology::ClusterMap& map) {
   const std::optional<std::string_view> setting = map.get(kSourceSetting);

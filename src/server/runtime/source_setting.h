@@ -42,12 +42,16 @@ struct SourceSetting {
   std::string handover_id{};
   bool is_handover_forced = false;
   bool was_demoted = false;  // by FAILOVER
-  // The data comes from Quoris. A full sync under another id waits for a repeated REPLICAOF, and a
+  // The data comes from Quoris. A full sync under another id waits for REPLICAOF FORCE, and a
   // command that fails stops the link.
   bool is_guarded = false;
   bool is_stopped = false;  // such a command has failed; a repeated REPLICAOF starts a full sync
   // The address comes from a changed configuration, which is no consent to replace the data.
   bool is_redirected = false;
+  // Nothing has shown yet that the source has this site's history. Until then, a full sync replaces
+  // keys only if the writes that the source lacks can be saved exactly.
+  bool is_unconfirmed = false;
+  bool may_replace = false;  // REPLICAOF had FORCE, and the link has not been up since
   std::vector<HostPort> other_addresses{};  // of the source's cluster
 
   [[nodiscard]] bool is_fenced() const { return generation != 0; }
@@ -59,6 +63,12 @@ struct SourceSetting {
 
   bool operator==(const SourceSetting&) const = default;
 };
+
+// Returns the setting that REPLICAOF asks for, without a holder. A Sentinel only moves a follower
+// to the successor of its `present` source, whose history it vouches for.
+[[nodiscard]] SourceSetting chosen_source(const HostPort& address,
+                                          const std::optional<SourceSetting>& present,
+                                          bool is_forced, bool is_sentinel);
 
 // Returns nothing if the cluster follows no source.
 [[nodiscard]] std::optional<SourceSetting> source_in(const topology::ClusterMap& map);

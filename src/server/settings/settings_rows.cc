@@ -472,7 +472,7 @@ constexpr SettingRow kRows[] = {
                     .lines = &special::replicaof_lines,
                     .allowed = "host and port, or `no one`"},
      .help = "Host and port of a Redis or Valkey server to replicate from, until REPLICAOF NO "
-             "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
+             "ONE. Keys of another history stop the link. The command changes the source at run "
              "time. A new cluster without data follows this setting, and a standby follows a "
              "change of it. Any other cluster needs the command."},
     {.name = "masterauth",

@@ -370,7 +370,7 @@ void LocalJournal::renew() {
   reset(header, status().end);
   runtime_.log().write(LogLevel::warning,
                        "the journal may lack writes, so it has the new id {}. Followers need a "
-                       "full copy. A Quoris standby keeps its data until REPLICAOF is repeated",
+                       "full copy. A Quoris standby keeps its data until REPLICAOF with FORCE",
                        header.id);
 }
 

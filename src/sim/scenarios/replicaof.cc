@@ -212,7 +212,7 @@ class Replicaof final : public Scenario {
   void follow() {
     if (is_finished() || phase_ != Phase::before) return;
     const Words command{"REPLICAOF", std::string(SimSource::kAddress),
-                        std::to_string(SimSource::kPort)};
+                        std::to_string(SimSource::kPort), "FORCE"};
     operator_.send({command}, [this](const Replies& replies) {
       // A node may read such a command at any later time, and then rightly follows the source.
       const std::string_view code = replies[0].code();

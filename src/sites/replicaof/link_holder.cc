@@ -25,7 +25,7 @@ constexpr uint64_t kPauseMaxNs = 15 * kNsPerSecond;
 constexpr uint64_t kUnaskedAckDelayUs = 20'000;
 
 constexpr std::string_view kRepeatReplicaof =
-    "Repeat REPLICAOF to replace the data here by a full sync, or keep it with REPLICAOF NO ONE";
+    "Repeat REPLICAOF with FORCE to replace the data here, or keep it with REPLICAOF NO ONE";
 
 }  // namespace
 
@@ -191,6 +191,9 @@ std::string LinkHolder::objection_to(const StreamPlace& offer, bool is_full) {
   if (!is_full) return offer.id == source_.handover_id ? "it has not taken over yet" : "";
   const std::string& id = stream_.journal().header.id;
   const bool is_foreign = !id.empty() && offer.id != id;
+  offered_id_ = offer.id;
+  is_new_history_ = offer.id != (id.empty() ? stream_.id() : id);
+  keys_doubted_ns_.reset();
   // Another server may have got a learned address.
   if (address_ != source_.address && (is_foreign || !link_->peer().is_quoris)) {
     return "it has another replication id";
@@ -266,8 +269,7 @@ void LinkHolder::update_loading_flag() {
 bool LinkHolder::prepare_to_load() {
   if (source_.is_promoting || end_ != End::none || !stream_.is_idle()) return false;
   if (replayer_->is_streaming() && !replayer_->is_drained()) return false;
-  if (has_own_journal() && memory_.may_discard_history && !memory_.may_discard_history())
-    return false;
+  if (!stop_reason_.empty() || (!may_load_ && !may_discard_data())) return false;
   may_load_ = true;
   update_loading_flag();
   if (source_.is_fenced() && !memory_.loading_flag.is_committed()) return false;
@@ -350,6 +352,7 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileReader* s
   peer_ = link_->peer();
   std::erase(peer_.addresses, source_.address);
   if (runtime_.cluster() == nullptr) {
+    source_.is_unconfirmed = source_.may_replace = false;
     source_.is_guarded = peer_.is_quoris;
     source_.other_addresses = peer_.addresses;
     if (peer_.is_quoris && memory_.on_following_quoris) memory_.on_following_quoris();

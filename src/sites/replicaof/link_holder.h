@@ -19,6 +19,7 @@
 
 #include "base/left_out.h"
 #include "base/weak_self.h"
+#include "sites/replicaof/history_check.h"
 #include "sites/replicaof/loading_flag.h"
 #include "sites/replicaof/replayer.h"
 #include "sites/replicaof/source_link.h"
@@ -30,8 +31,9 @@ namespace quoris::server {
 // What a process keeps from one holder to the next.
 struct HolderMemory {
   LoadingFlag loading_flag;
-  const std::function<bool()>& may_discard_history;
+  const HistoryCheck& may_discard_history;
   const std::function<void()>& on_following_quoris;
+  const std::function<bool()>& store_role;
   uint64_t full_syncs = 0;
   uint64_t copies = 0;                          // for FullCopyId
   int64_t source_time_ms = 0;                   // see SourceStatus
@@ -120,8 +122,15 @@ class LinkHolder final : private SourceLink::Taker {
   void reopen();
   void promote();
   void update_setting();
+  void change_setting(const SourceSetting& wanted);
   void propose_setting(std::string value);
   [[nodiscard]] bool has_own_journal() const;
+
+  // --- link_holder_consent.cc
+  // Returns nothing while that is uncertain.
+  [[nodiscard]] std::optional<bool> has_keys();
+  // Returns false if the full sync must wait, or has stopped the link.
+  [[nodiscard]] bool may_discard_data();
 
   LinkParts parts_;
   Runtime& runtime_;
@@ -146,7 +155,10 @@ class LinkHolder final : private SourceLink::Taker {
   uint64_t pause_ns_ = 0;
   uint64_t down_since_ns_ = 0;  // 0: it was never up
   bool was_up_ = false;
-  bool may_load_ = false;  // its snapshot waits only for the loading flag
+  bool may_load_ = false;        // its snapshot waits only for the loading flag
+  std::string offered_id_;       // of the last full sync
+  bool is_new_history_ = false;  // that id is not the one of this site's data
+  std::optional<uint64_t> keys_doubted_ns_;
   std::string problem_;
 
   // The source.

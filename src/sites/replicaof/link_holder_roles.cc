@@ -150,14 +150,18 @@ void LinkHolder::update_setting() {
   SourceSetting wanted = source_;
   wanted.is_guarded = peer_.is_quoris;
   wanted.is_stopped = has_diverged_;
+  if (was_up_) wanted.is_unconfirmed = wanted.may_replace = false;
   wanted.other_addresses = peer_.addresses;
   if (stream_.journal().header.id != source_.handover_id) {
     wanted.handover_id.clear();
     wanted.is_handover_forced = false;
   }
-  if (wanted == source_) return;
+  if (wanted != source_) change_setting(wanted);
+}
+
+void LinkHolder::change_setting(const SourceSetting& wanted) {
   if (runtime_.cluster() != nullptr) return propose_setting(format_source(wanted));
-  source_ = std::move(wanted);
+  source_ = wanted;
 }
 
 // The caller repeats this until the setting has changed.

@@ -24,7 +24,8 @@ Replicaof::Replicaof(const LinkParts& parts)
       memory_(
           std::make_unique<HolderMemory>(HolderMemory{.loading_flag = LoadingFlag(runtime_),
                                                       .may_discard_history = may_discard_history,
-                                                      .on_following_quoris = on_following_quoris})),
+                                                      .on_following_quoris = on_following_quoris,
+                                                      .store_role = store_role})),
       soon_(runtime_, [this] { tick(); }) {}
 
 Replicaof::~Replicaof() = default;
@@ -36,7 +37,7 @@ std::optional<SourceSetting> Replicaof::wanted() const {
   const HostPort& address = runtime_.values().replicaof;
   if (address.host.empty()) return std::nullopt;
   if (source_ && source_->address == address) return source_;
-  return SourceSetting{.address = address};
+  return SourceSetting{.address = address, .is_unconfirmed = true};
 }
 
 // After a restart the map may be stale, so the new process has to claim the link first.
@@ -90,17 +91,24 @@ void Replicaof::hand_over(const HostPort& target, std::string id, bool is_forced
                                                   fmt::format("{} {}", target.host, target.port)));
   look();
   if (!source_) return;
+  source_->is_unconfirmed = false;
   source_->handover_id = std::move(id);
   source_->is_handover_forced = is_forced;
 }
 
-bool Replicaof::repeat() {
+bool Replicaof::repeat(bool is_forced) {
   const bool is_stopped = status().needs_operator;
-  if (!is_stopped && source_->handover_id.empty()) return false;
+  if (!is_stopped && source_->handover_id.empty() && !(is_forced && source_->is_unconfirmed))
+    return false;
   holder_.reset();
   source_ = SourceSetting{.address = source_->address};
   may_resume_ = !is_stopped;
   return true;
+}
+
+void Replicaof::set_consent(const SourceSetting& chosen) {
+  source_->is_unconfirmed = chosen.is_unconfirmed;
+  source_->may_replace = chosen.may_replace;
 }
 
 void Replicaof::on_recovered() {
@@ -108,6 +116,7 @@ void Replicaof::on_recovered() {
   look();
   // A restart is no consent to replace the data.
   if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
+  if (source_ && source_->is_guarded) source_->is_unconfirmed = false;
   if (!is_within_full_copy(storage_, DbIndex{0})) return;
   runtime_.set_copying_source(is_active());
   runtime_.log().write(LogLevel::warning,
@@ -131,7 +140,10 @@ void Replicaof::claim_if_due() {
   if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
   QUORIS_REACHED("server: a node takes over the link to a source");
   is_claiming_ = true;
-  cluster->propose(claim_link(cluster->map(), *source_, cluster->number(), cluster->boot()),
+  SourceSetting source = *source_;
+  // An entry that was never claimed has no flags.
+  if (!source.is_fenced()) source.is_unconfirmed = true;
+  cluster->propose(claim_link(cluster->map(), source, cluster->number(), cluster->boot()),
                    [this](const member::ProposalResult& /*result*/) { is_claiming_ = false; });
 }
 

@@ -23,6 +23,7 @@
 #include "server/runtime/caller.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/source_setting.h"
+#include "sites/replicaof/history_check.h"
 #include "sites/replicaof/link_parts.h"
 #include "sites/replicaof/link_timer.h"
 #include "sites/replicaof/loading_flag.h"
@@ -80,16 +81,21 @@ class Replicaof {
   void hand_over(const HostPort& target, std::string id, bool is_forced);
 
   // A standalone node got REPLICAOF for its present source. Returns false if that changes nothing.
-  [[nodiscard]] bool repeat();
+  [[nodiscard]] bool repeat(bool is_forced);
+
+  // Gives a standalone node's link the consent of `chosen` to a full sync. REQUIRES: is_active().
+  void set_consent(const SourceSetting& chosen);
 
   // Keeps a cluster's journal at its end for a second, so that the data catches up with it.
   void hold_stream();
   void on_hold();
 
-  // If set, this is polled before a full sync drops the journal and the data of a former source.
-  std::function<bool()> may_discard_history;
+  // If set, this is polled before a full sync drops a journal that the source may lack.
+  HistoryCheck may_discard_history;
   // If set, a standalone node calls this before its link to Quoris shows as up.
   std::function<void()> on_following_quoris;
+  // If set, this brings a stored role up to date before a full sync. Returns false if that fails.
+  std::function<bool()> store_role;
 
   // Called when the data has been loaded from disk.
   void on_recovered();

@@ -688,7 +688,7 @@ TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", 
   members.run(4'000);
   CHECK(members.shows(0, "master_link_needs_operator:1"));
   CHECK(members.ask(2, {"GET", "n"}) == "$1\r\n1\r\n");
-  CHECK(members.ask(2, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  CHECK(members.ask(2, {"REPLICAOF", "source", "6379", "FORCE"}) == "+OK\r\n");
   CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
   members.stream.clear();
   members.copy(dump({{"n", "2"}}));

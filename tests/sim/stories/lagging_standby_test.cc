@@ -25,9 +25,9 @@ bool resumes_promptly(const std::vector<Words>& round) {
     return cluster.world().machine(kCoordinator).node()->modules().replicaof.status();
   };
   const auto has_x = [&client](int value) { return client.ask("GET x") == std::to_string(value); };
-  client.expect(
-      "REPLICAOF " + std::string(SimSource::kAddress) + " " + std::to_string(SimSource::kPort),
-      "OK");
+  client.expect("REPLICAOF " + std::string(SimSource::kAddress) + " " +
+                    std::to_string(SimSource::kPort) + " FORCE",
+                "OK");
   cluster.run_until("the link", [&] { return status().is_up(); });
   source.propagate({"INCR", "x"});
   cluster.run_until("the first write", [&] { return has_x(1); });

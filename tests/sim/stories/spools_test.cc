@@ -356,7 +356,7 @@ TEST_CASE("spools: they go on if a failover undoes the journal's removal", "[sim
 TEST_CASE("spools: a promotion right after a demotion keeps the former id", "[sim][stories]") {
   tell("journal: a promotion overtakes a change of the map", [] {
     Followed site;
-    site.client.expect("REPLICAOF 10.9.7.1 6379", "OK");
+    site.client.expect("REPLICAOF 10.9.7.1 6379 FORCE", "OK");
     site.cluster.run(500);
     const store::JournalStatus before = site.serve({}).status;
     REQUIRE(site.serve({.action = Action::follow, .id = before.header.id, .offset = before.end})

@@ -1,0 +1,45 @@
+// LinkHolder: whether a full sync may replace the site's keys.
+#include "base/planted.h"
+#include "base/units.h"
+#include "sites/replicaof/link_holder.h"
+#include "sites/replicaof/site_keys.h"
+
+namespace quoris::server {
+
+std::optional<bool> LinkHolder::has_keys() {
+  // The peers' reports may precede a flush by this long.
+  constexpr uint64_t kReportLagNs = 5 * kNsPerSecond;
+  if (replayer_->is_incomplete()) return false;
+  if (holds_keys(parts_.storage)) return true;
+  if (!do_peers_report_keys(runtime_)) return false;
+  if (!keys_doubted_ns_) keys_doubted_ns_ = now_ns();
+  if (now_ns() < *keys_doubted_ns_ + kReportLagNs) return std::nullopt;
+  return true;
+}
+
+bool LinkHolder::may_discard_data() {
+  const store::JournalStatus& journal = stream_.journal();
+  bool must_be_exact = false;
+  if (source_.is_unconfirmed && (is_new_history_ || has_own_journal()) &&
+      !QUORIS_PLANTED("server: a full sync replaces keys of another history")) {
+    const std::optional<bool> has_some = has_keys();
+    if (!has_some) return false;
+    must_be_exact = *has_some;
+  }
+  HistoryVerdict verdict = must_be_exact ? HistoryVerdict::keep : HistoryVerdict::discard;
+  if (journal.is_on() && memory_.may_discard_history && (has_own_journal() || must_be_exact))
+    verdict = memory_.may_discard_history({offered_id_, must_be_exact});
+  if (verdict == HistoryVerdict::keep) {
+    stop("this site has keys or writes that the source may lack, and can't save them");
+  }
+  if (verdict != HistoryVerdict::discard) return false;
+  // The next holder must know this before the journal is gone.
+  if (source_.is_unconfirmed) {
+    SourceSetting confirmed = source_;
+    confirmed.is_unconfirmed = false;
+    change_setting(confirmed);
+  }
+  return !source_.is_unconfirmed && (!memory_.store_role || memory_.store_role());
+}
+
+}  // namespace quoris::server
