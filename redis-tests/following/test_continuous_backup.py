@@ -315,6 +315,20 @@ class FromRedis(ContinuousTest):
         self.assertEqual(len(list(self.backup.glob("base-*"))), 1)
         self.check_current(source)
 
+    def test_a_redis_that_restarts_empty_is_refused_until_it_is_named(self):
+        source = self.redis()
+        process = self.follow(source)
+        self.catch_up(source)
+        source.kill()
+        source.launch()
+        self.wait(lambda: "restarted without keys" in self.said())
+        self.end(process)
+        call(source, "SET", "later", 1)
+        consent = self.refused(source, "--retention", "1s")
+        self.assertEqual(len(list(self.backup.glob("base-*"))), 1)
+        self.follow(source, *consent)
+        self.check_current(source)
+
     def test_a_new_id_is_followed_and_a_lost_history_is_kept(self):
         source, successor, stranger = self.redis(), self.redis(), self.redis("--requirepass", "x")
         call(successor, "REPLICAOF", "127.0.0.1", source.port)
@@ -330,6 +344,7 @@ class FromRedis(ContinuousTest):
         successor.kill()
         with stranger.client() as client:
             client.call("AUTH", "x")
+            client.call("SET", "strange", 1)
             client.call("CONFIG", "SET", "requirepass", "")
         self.wait(lambda: self.said().count("new base") == 2)
         self.check_current(stranger)

@@ -98,6 +98,19 @@ TEST_CASE("replica: a snapshot that can't be read leaves what is here", "[replic
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
 }
 
+TEST_CASE("replica: without a directory, an empty new history leaves what is here", "[replica]") {
+  Copying copying;
+  copying.copy(dump({{"a", "1"}}));
+  copying.source.hang_up();
+  copying.wait_for_connection();
+  copying.greet();
+  const std::string empty = dump({});
+  copying.source.say(copying.node,
+                     fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kMark, empty.size(), empty));
+  CHECK(copying.info("master_link_needs_operator") == "1");
+  CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
+}
+
 TEST_CASE("replica: a snapshot without a length ends where its mark stands", "[replica]") {
   for (const size_t part : {size_t{1}, size_t{11}, SIZE_MAX}) {
     Copying copying;

@@ -200,6 +200,27 @@ TEST_CASE("standby: a source with a new history needs REPLICAOF with FORCE", "[r
   CHECK(standby.shows("master_link_needs_operator:0"));
 }
 
+TEST_CASE("standby: a Redis that restarts empty stops the link", "[replica]") {
+  fails_with("server: a follower copies a source that has restarted empty");
+  Standby standby("-ERR unknown");
+  const auto offer_nothing = [&standby](std::string_view id) {
+    standby.await_psync();
+    const std::string file = replica_test::dump({});
+    standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", id, file.size(), file));
+  };
+  standby.source.hang_up();
+  SECTION("but a flush in the same history is copied") { offer_nothing(kId); }
+  SECTION("until FORCE") {
+    offer_nothing(kMark);
+    REQUIRE(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+    CHECK(standby.shows("master_link_needs_operator:1"));
+    CHECK(standby.journal().header.id == kId);
+    REQUIRE(standby.ask({"REPLICAOF", "source", "6379", "FORCE"}) == "+OK\r\n");
+    offer_nothing(kMark);
+  }
+  CHECK(standby.ask({"DBSIZE"}) == ":0\r\n");
+}
+
 TEST_CASE("standby: keys of another history are replaced only by FORCE", "[replica]") {
   fails_with("server: a full sync replaces keys of another history");
   Standby standby(Standby::Unlinked{});

@@ -86,6 +86,7 @@ class LinkHolder final : private SourceLink::Taker {
   [[nodiscard]] bool has_data_to_keep() override { return replayer_->has_data_to_keep(); }
 
   [[nodiscard]] bool prepare_to_load() override;
+  [[nodiscard]] bool accepts_empty_snapshot() override;
   void begin_snapshot(uint64_t major_version) override;
   [[nodiscard]] bool takes_key(DbIndex db, std::string_view key) override;
   void take_parcel(Parcel parcel) override;
@@ -158,6 +159,7 @@ class LinkHolder final : private SourceLink::Taker {
   bool may_load_ = false;        // its snapshot waits only for the loading flag
   std::string offered_id_;       // of the last full sync
   bool is_new_history_ = false;  // that id is not the one of this site's data
+  bool has_refused_empty_ = false;
   std::optional<uint64_t> keys_doubted_ns_;
   std::string problem_;
 

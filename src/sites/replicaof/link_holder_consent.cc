@@ -17,6 +17,19 @@ std::optional<bool> LinkHolder::has_keys() {
   return true;
 }
 
+bool LinkHolder::accepts_empty_snapshot() {
+  if (!is_new_history_ || source_.may_replace || source_.is_handover_forced ||
+      QUORIS_PLANTED("server: a follower copies a source that has restarted empty")) {
+    return true;
+  }
+  // In doubt there are keys, unless may_discard_data() decides, which waits for certainty.
+  const bool is_decided_elsewhere = source_.is_unconfirmed || may_load_;
+  if (!has_keys().value_or(!is_decided_elsewhere)) return true;
+  has_refused_empty_ = true;
+  stop("the source has a new history without keys, and may have lost its data");
+  return false;
+}
+
 bool LinkHolder::may_discard_data() {
   const store::JournalStatus& journal = stream_.journal();
   bool must_be_exact = false;

@@ -398,6 +398,8 @@ void SourceLink::take_snapshot(std::string_view bytes) {
     loader_->input().add(bytes, is_all_there());
   } else if (const Status added = staged_->add(bytes, is_all_there()); !added) {
     return fail(added.error().message);
+  } else if (is_all_there() && !staged_->has_keys() && !taker_.accepts_empty_snapshot()) {
+    return fail("its snapshot has no keys");
   }
   go_on();
 }

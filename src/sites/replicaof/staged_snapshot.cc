@@ -21,6 +21,7 @@ Status StagedSnapshot::verify(std::string_view bytes, bool is_last) {
     if (!found) return found.error();
     if (*found == Found::nothing) return ok();
     is_verified_ = *found == Found::end;
+    has_keys_ = has_keys_ || (!is_verified_ && verifier_.key().library.empty());
   }
   const size_t trailer = input_.rest().size();
   if (is_last ? trailer == trailer_size_ : trailer <= trailer_size_) return ok();

@@ -26,6 +26,8 @@ class StagedSnapshot {
   // Gives the next block to `input`. REQUIRES: add() has accepted the last bytes.
   [[nodiscard]] Status read_block(loader::ByteInput& input);
 
+  [[nodiscard]] bool has_keys() const { return has_keys_; }
+
   [[nodiscard]] bool is_read() const { return read_ == file_.size(); }
 
  private:
@@ -35,6 +37,7 @@ class StagedSnapshot {
   loader::ByteInput input_;
   loader::DumpReader verifier_{input_, true};
   bool is_verified_ = false;
+  bool has_keys_ = false;
   size_t trailer_size_;
   uint64_t read_ = 0;
 };

@@ -13,6 +13,13 @@
 
 namespace quoris::tools {
 
+namespace {
+
+// Stands for the cluster id of a Redis that has lost its data. No server has it.
+constexpr std::string_view kEmptiedSource = "emptied";
+
+}  // namespace
+
 BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOptions& options)
     : client(options.server.client), env_(environment), options_(options) {
   client.patience_us = 0;  // a mistyped address fails at once
@@ -29,6 +36,13 @@ void BackupSource::resume(const KnownMembers& earlier) {
     const Result<HostPort> address = parse_host_port(text);
     if (address && is_fallback(*address)) try_last(*address);
   }
+}
+
+Status BackupSource::check_empty_history() {
+  if (is_accepted_ || !known_.ids.empty()) return ok();
+  if (known_.cluster_id.empty()) known_.cluster_id = kEmptiedSource;
+  if (known_.cluster_id != kEmptiedSource) return ok();
+  return Error{Errc::io, "the source has a new history without keys"};
 }
 
 bool BackupSource::is_fallback(const HostPort& address) const {
@@ -85,13 +99,22 @@ Status BackupSource::check_identity(Client& server, const resp::Value& nodes) {
   const std::string address = format_host_port(server.address());
   std::string id = cluster_id;
   if (id.empty() && !nodes.items.empty()) id = field_of(nodes.items.front(), "id").text;
+  if (id.empty()) {
+    const Result<resp::Value> about = server.call({"INFO", "server"});
+    if (!about) return about.error();
+    id = info_field(*about, "run_id");
+  }
   if (id.empty()) id = address;
   if (id == options_.new_source) {
     members_.clear();
+    is_accepted_ = true;
     known_ = {.from = known_.from, .cluster_id = cluster_id};
     return ok();
   }
-  const std::string refusal = address + " is not a member of the cluster at which the backup began";
+  const std::string refusal =
+      known_.cluster_id == kEmptiedSource
+          ? "the source has restarted without keys, and may have lost its data"
+          : address + " is not a member of the cluster at which the backup began";
   if (!options_.follows) return Error{Errc::invalid_argument, refusal};
   // The server raises the alert. A learnt address may belong to somebody else's server by now.
   if (!is_fallback(server.address()))

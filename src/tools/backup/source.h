@@ -39,6 +39,13 @@ class BackupSource {
   // Accepts only the source of an earlier run. Its members are fallbacks, unless --from differs.
   void resume(const KnownMembers& earlier);
 
+  // Called for a full copy that has a new history and no keys. A Redis has no lasting identity, so
+  // it then counts as another server, unless --new-source has just accepted it.
+  [[nodiscard]] Status check_empty_history();
+
+  // A full copy has been stored.
+  void note_copy() { is_accepted_ = false; }
+
   [[nodiscard]] const KnownMembers& known() const { return known_; }
 
   Client::Options client;
@@ -53,6 +60,7 @@ class BackupSource {
   const BackupOptions& options_;
   std::set<std::string> members_;  // all ids that this run has seen
   KnownMembers known_;
+  bool is_accepted_ = false;  // by --new-source, since the last full copy
 };
 
 // Fails if the download has failed, or could not be restored.

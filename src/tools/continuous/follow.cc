@@ -173,10 +173,17 @@ class BackupFollower {
                     .time_ms = env_.edge.wall_ms()};
     auto journal = std::make_unique<JournalFiles>(catalog_.journal_of(base.history));
     Status done = write_base(client, connection, base, [&] {
+      if (manifest_.keys == 0 && base.history > 1 && (!journal_ || journal_->id() != reply->id)) {
+        Status accepted = source_.check_empty_history();
+        save_members();
+        if (!accepted) return accepted;
+      }
       check_disk(journal->start(reply->id, reply->offset));
       return disk_;
     });
-    if (done) journal_ = std::move(journal);
+    if (!done) return done;
+    journal_ = std::move(journal);
+    source_.note_copy();
     return done;
   }
 

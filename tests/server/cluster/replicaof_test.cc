@@ -695,6 +695,21 @@ TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", 
   CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("cluster replicaof: the next holder knows that Redis has restarted empty", "[replica]") {
+  FollowingMembers members(1);
+  members.copy(dump({{"n", "1"}}));
+  members.offer_snapshot(dump({}).size());
+  members.say(dump({}));
+  members.run(500);
+  CHECK(members.shows(0, "master_link_needs_operator:1"));
+  members.kill(kHome);
+  members.await_resume();
+  const std::string later = dump({{"later", "1"}});
+  members.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kMark, later.size(), later));
+  members.run(1'000);
+  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n1\r\n");
+}
+
 TEST_CASE("cluster replicaof: a key from Quoris that is left out stops every holder", "[replica]") {
   FollowingMembers members(1, "+QUORIS");
   const std::string file = dump({{"n", "1"}}, "\xFE\x20");  // in database 32
