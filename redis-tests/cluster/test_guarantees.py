@@ -49,7 +49,8 @@ class Healthy(ClusterTest):
         with follower.client() as client:
             client.call("REPLICAOF", node.host, node.port)
             node.call("SET", "key", "value")
-            cluster.wait(lambda: client.call("GET", "key"), "the follower has it", 2 * RETURN_S)
+            cluster.wait(lambda: client.ask("GET", "key").value == b"value", "the follower has it",
+                         2 * RETURN_S)
         self.assertEqual(node.call("WAIT", 2, 0), 2)
         self.assertLess(node.call("WAIT", 3, 1100), 3)  # followers acknowledge once a second
 

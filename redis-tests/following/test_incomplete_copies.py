@@ -36,22 +36,27 @@ class Standalone(FollowingTest):
         reserved.bind(("127.0.0.1", 0))
         return reserved.getsockname()[1]
 
-    def test_only_a_cluster_that_is_declared_a_standby_needs_a_sync(self):
+    def test_a_standby_that_has_never_synced_serves_nothing(self):
         site = self.site("--replicaof", f"127.0.0.1 {self.closed_port()}")
-        if len(site) == 1:
-            self.assertEqual(promote(site[0]), "+OK")
-        else:
-            for node in site:
-                self.assertIn("has not synced", promote(node))
-            self.assertEqual(promote(site[0], "FORCE"), "+OK")
+        for node in site:
+            with node.client() as client:
+                self.assertRegex(client.raw("GET", "key"), b"^-LOADING")
+            self.assertIn("has not synced", promote(node))
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        backup = subprocess.run([QUORIS, "backup", "--from", f"127.0.0.1:{site[0].port}", folder],
+                                capture_output=True, check=False)
+        self.assertNotEqual(backup.returncode, 0)
+        self.assertIn(b"has not synced", backup.stderr)
+        self.assertEqual(promote(site[0], "FORCE"), "+OK")
         self.assertEqual(info_of(site[0])["site_role"], "source")
+        self.assertIsNone(call(site[0], "GET", "key"))
 
     def test_a_mistyped_address_can_be_undone(self):
         node = self.site()[0]
-        for count in 1, 2:  # without keys, and with one
-            call(node, "REPLICAOF", "127.0.0.1", self.closed_port(), "FORCE")
-            self.assertEqual(promote(node), "+OK")
-            self.assertEqual(call(node, "INCR", "n"), count)
+        call(node, "INCR", "n")
+        call(node, "REPLICAOF", "127.0.0.1", self.closed_port(), "FORCE")
+        self.assertEqual(promote(node), "+OK")
+        self.assertEqual(call(node, "INCR", "n"), 2)
 
     def test_missing_data_passes_down_a_chain(self):
         source, first = self.incomplete_standby()

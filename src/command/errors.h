@@ -127,7 +127,7 @@ inline constexpr std::string_view kLoading = "LOADING Redis is loading the datas
 inline constexpr std::string_view kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 inline constexpr std::string_view kCopyingSource =
-    "LOADING a full sync from the REPLICAOF source is in progress";
+    "LOADING a full sync from the REPLICAOF source has not finished";
 inline constexpr std::string_view kLinkEndUncertain =
     "UNCERTAIN replication has stopped, but some partitions have not confirmed it: send REPLICAOF "
     "NO ONE again before you write";

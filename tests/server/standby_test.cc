@@ -200,6 +200,53 @@ TEST_CASE("standby: a source with a new history needs REPLICAOF with FORCE", "[r
   CHECK(standby.shows("master_link_needs_operator:0"));
 }
 
+TEST_CASE("standby: it serves nothing before its first sync", "[replica]") {
+  fails_with("server: a standby that has never synced serves reads");
+  Standby standby(Standby::Unlinked{});
+  standby.configure_source();
+  standby.await_psync();
+  REQUIRE(standby.ask({"GET", "n"}).starts_with("-LOADING"));
+  CHECK(standby.ask({"PSYNC", "?", "-1"}).starts_with("-NOMASTERLINK"));
+  CHECK_THAT(standby.ask({"REPLICAOF", "NO", "ONE"}), Catch::Contains("has not synced"));
+  SECTION("until FORCE") { standby.ask({"REPLICAOF", "NO", "ONE", "FORCE"}); }
+  SECTION("even if that sync has no keys") {
+    const std::string file = replica_test::dump({});
+    standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kId, file.size(), file));
+    standby.machine.kill();
+    REQUIRE(standby.machine.start());
+  }
+  CHECK(standby.ask({"GET", "n"}) == "$-1\r\n");
+}
+
+TEST_CASE("standby: a restart in a full sync serves nothing, even without a source", "[replica]") {
+  fails_with("server: a restart serves a part of a full sync");
+  Standby standby(Standby::Unlinked{}, "-ERR unknown");
+  standby.ask({"REPLICAOF", "source", "6379"});
+  standby.await_psync();
+  const std::string file = replica_test::dump({{"first", "1"}, {"second", "2"}});
+  standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kId, file.size(),
+                          file.substr(0, file.size() - 12)));
+  standby.configure_source("");
+  standby.machine.advance_ms(2'000);
+  standby.configure_source("");
+  REQUIRE(standby.ask({"GET", "first"}).starts_with("-LOADING"));
+  CHECK(standby.ask({"SET", "k", "v"}).starts_with("-LOADING"));
+  CHECK(standby.ask({"PSYNC", "?", "-1"}).starts_with("-NOMASTERLINK"));
+  CHECK(standby.ask({"REPLICAOF", "NO", "ONE"}).starts_with("-LOADING"));
+  CHECK_THAT(standby.ask({"INFO", "conditions"}), Catch::Contains("interrupted a full sync"));
+  SECTION("until a sync ends") {
+    REQUIRE(standby.ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+    standby.await_psync();
+    standby.offer_copy(kId, "0");
+  }
+  SECTION("until FORCE") {
+    REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
+    standby.machine.advance_ms(200);
+    standby.configure_source("");
+  }
+  CHECK(standby.ask({"DBSIZE"}) == ":1\r\n");
+}
+
 TEST_CASE("standby: a Redis that restarts empty stops the link", "[replica]") {
   fails_with("server: a follower copies a source that has restarted empty");
   Standby standby("-ERR unknown");

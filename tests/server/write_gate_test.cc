@@ -33,7 +33,7 @@ std::vector<Expected> expectations() {
   const Reasons no_space{disk_exhausted};
   return {
       {Action::client_command, {all_paused}},
-      {Action::client_read, {reads_paused, all_paused}, {stale, copying_source}},
+      {Action::client_read, {reads_paused, all_paused}, {stale, copying_source, never_synced}},
       {Action::client_write, paused + Reasons{final_sync}, {following}},
       {Action::leased_write, {awaiting_map}},
       {Action::use_data, {founding}, {newcomer, forming}},

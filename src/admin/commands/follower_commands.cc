@@ -12,6 +12,7 @@
 #include "server/exec/node_context.h"
 #include "sites/followers/followers.h"
 #include "sites/jobs/snapshot_sender.h"
+#include "sites/replicaof/replicaof.h"
 #include "sites/replicaof/source_link.h"
 #include "switchover/promotion_request.h"
 
@@ -91,6 +92,17 @@ void handle_replconf(NodeContext& context) {
   context.reply().ok();
 }
 
+namespace {
+
+// Returns true after an error reply.
+bool refuses_unsynced(NodeContext& context) {
+  if (!context.node().replicaof.awaits_full_sync()) return false;
+  context.reply().error("NOMASTERLINK this standby has not synced with its source");
+  return true;
+}
+
+}  // namespace
+
 void handle_psync(NodeContext& context) {
   const auto next_byte = command::integer_argument(context.argument(2));
   if (!next_byte) return context.reply().error(next_byte.error());
@@ -98,6 +110,7 @@ void handle_psync(NodeContext& context) {
     return accept_failover(context, std::string(context.argument(1)), *next_byte);
   }
   if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
+  if (refuses_unsynced(context)) return;
   context.node().followers->add(context.session(), context.argument(1), *next_byte);
 }
 
@@ -105,6 +118,7 @@ void handle_sync(NodeContext& context) {
   Session& session = context.session();
   if (session.wants_to_follow) return context.reply().error(command::errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
+  if (refuses_unsynced(context)) return;
   Modules& node = context.node();
   if (node.followers->handshake(session).wants_only_functions) {
     context.reply().raw(functions_snapshot(node.exec.functions().libraries_if_any()));

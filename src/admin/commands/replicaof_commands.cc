@@ -9,11 +9,9 @@
 
 #include "admin/cluster/cluster_replicaof.h"
 #include "admin/modules.h"
-#include "base/conditions/table.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
-#include "monitoring/verdict/node_conditions.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/storage/local_journal.h"
@@ -35,17 +33,8 @@ namespace errors = command::errors;
 std::string promotion_error(Modules& node) {
   if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
   if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
-  // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis. Tools for Redis
-  // also start standalone nodes as replicas of nobody, and then promote one.
-  const member::Member* const cluster = node.runtime.cluster();
-  const bool is_declared =
-      node.runtime.settings().is_given("replicaof") || node.failover->keeps_role();
-  if (cluster == nullptr || !is_declared) return {};
-  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
-  // In a new cluster, the link has no status until a node claims it.
-  const bool is_unclaimed = source && source->holder == topology::kNoNode;
-  if (!is_unclaimed && !node_conditions(node).has(Condition::standby_never_synced)) return {};
-  if (is_loading_from_source(cluster->map())) return std::string(kPromotionWhileLoading);
+  if (!node.runtime.gate().has(GateReason::never_synced)) return {};
+  if (!node.replicaof.awaits_full_sync()) return std::string(kPromotionWhileLoading);
   return "ERR this standby is empty, and has not synced with its source. Wait for "
          "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
 }
@@ -65,6 +54,7 @@ void set_standalone_source(NodeContext& context, const std::optional<SourceSetti
       source ? fmt::format("{} {}", source->address.host, source->address.port) : ""));
   node.replicaof.look();
   if (source && node.replicaof.is_active()) node.replicaof.set_consent(*source);
+  if (!source) node.runtime.set_copying_source(false);
   node.failover->notice_demotion();
   context.reply().ok();
 }

@@ -17,7 +17,6 @@
 #include "sites/replicaof/replicaof.h"
 #include "switchover/failover.h"
 #include "view/failures.h"
-#include "view/keyspace_figures.h"
 
 namespace quoris::server {
 namespace {
@@ -151,15 +150,6 @@ void find_certificates(MonitoringParts& node, RaisedConditions& found) {
   }
 }
 
-bool is_site_empty(MonitoringParts& node) {
-  if (held_keys(node) > 0) return false;
-  const member::Member* const cluster = node.runtime.cluster();
-  return cluster == nullptr ||
-         std::ranges::none_of(cluster->map().members, [cluster](const topology::Member& member) {
-           return cluster->details(member.number).keys.value_or(0) > 0;
-         });
-}
-
 // The stream of Redis carries messages, but that of Quoris does not.
 void find_deaf_subscribers(MonitoringParts& node, RaisedConditions& found) {
   const std::optional<SourceSetting>& source = node.runtime.upstream().source;
@@ -181,7 +171,13 @@ void find_follower_faults(MonitoringParts& node, RaisedConditions& found) {
 void find_source_faults(MonitoringParts& node, RaisedConditions& found) {
   if (is_in_full_sync(node)) {
     found.raise(Condition::loading, "a full sync is loading the source's data");
+  } else if (node.runtime.is_copying_source()) {
+    found.raise(Condition::loading,
+                "a restart has interrupted a full sync; send REPLICAOF again, or REPLICAOF NO ONE "
+                "FORCE");
   }
+  if (node.runtime.gate().has(GateReason::never_synced))
+    found.raise(Condition::standby_never_synced);
   if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
   find_deaf_subscribers(node, found);
   if (!node.replicaof.knows_status()) return;
@@ -190,9 +186,6 @@ void find_source_faults(MonitoringParts& node, RaisedConditions& found) {
     const std::string_view cause = condition_row(condition).cause;
     found.raise(condition, link.problem.empty() ? "" : fmt::format("{} ({})", cause, link.problem));
   };
-  // A site with keys stays ready: it may have restarted while its source is down.
-  if (!link.is_up() && link.replication_id.empty() && is_site_empty(node))
-    found.raise(Condition::standby_never_synced);
   if (link.problem.starts_with("OOM") && !node.storage.memory_limit().refuses_writes())
     raise_with_problem(Condition::standby_memory_full);
   if (link.needs_operator) raise_with_problem(Condition::standby_stopped);

@@ -130,7 +130,6 @@ void Runtime::set_switchover(Switchover phase) {
 }
 
 void Runtime::set_copying_source(bool is_copying) {
-  if (is_copying) QUORIS_ASSERT(upstream_.is_active());
   gate_.set(GateReason::copying_source, is_copying);
 }
 

@@ -65,8 +65,9 @@ enum class GateReason : uint8_t {
   disk_full,
   disk_exhausted,
   following,
-  stale,  // the link to the source is down, and replica-serve-stale-data is off
-  copying_source,
+  stale,           // the link to the source is down, and replica-serve-stale-data is off
+  copying_source,  // also after a restart that has interrupted the full sync
+  never_synced,    // a standby without keys awaits its first full sync
   writes_paused,
   reads_paused,
   all_paused,

@@ -16,6 +16,7 @@
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 #include "sites/replicaof/link_holder.h"
+#include "sites/replicaof/site_keys.h"
 
 namespace quoris::server {
 
@@ -84,6 +85,33 @@ void Replicaof::update_gate() {
   gate.set(GateReason::following, is_active());
   gate.set(GateReason::stale, is_active() && !runtime_.values().replica_serve_stale_data &&
                                   knows_status() && !status().is_up());
+  gate.set(GateReason::never_synced, is_active() && has_never_synced());
+}
+
+// A site with keys serves them: it may have restarted while its source is down.
+bool Replicaof::has_never_synced() const {
+  if (QUORIS_PLANTED("server: a standby that has never synced serves reads")) return false;
+  LocalJournal& journal = storage_.journal();
+  const bool has_followed = runtime_.cluster() == nullptr
+                                ? journal.status().header.is_following
+                                : journal.is_on() && journal.map_generation() == 0;
+  if (has_followed) return false;
+  const SourceStatus link = status();
+  const bool is_new =
+      source_->is_unconfirmed || source_->may_replace || link.replication_id.empty();
+  if (link.is_up() || !is_new) return false;
+  // The first keys may arrive before all partitions know of the full sync.
+  if (runtime_.gate().has(GateReason::never_synced) && runtime_.cluster() != nullptr &&
+      is_loading_from_source(runtime_.cluster()->map())) {
+    return true;
+  }
+  return !holds_keys(storage_) && !do_peers_report_keys(runtime_);
+}
+
+bool Replicaof::awaits_full_sync() const {
+  if (runtime_.is_copying_source()) return !is_active();
+  return runtime_.gate().has(GateReason::never_synced) &&
+         (runtime_.cluster() == nullptr || !is_loading_from_source(runtime_.cluster()->map()));
 }
 
 void Replicaof::hand_over(const HostPort& target, std::string id, bool is_forced) {
@@ -117,13 +145,16 @@ void Replicaof::on_recovered() {
   // A restart is no consent to replace the data.
   if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
   if (source_ && source_->is_guarded) source_->is_unconfirmed = false;
+  update_gate();
   if (!is_within_full_copy(storage_, DbIndex{0})) return;
-  runtime_.set_copying_source(is_active());
+  runtime_.set_copying_source(is_active() ||
+                              !QUORIS_PLANTED("server: a restart serves a part of a full sync"));
   runtime_.log().write(LogLevel::warning,
                        "this node stopped during a REPLICAOF full sync, and holds only a part of "
-                       "the source's keys. {}",
-                       is_active() ? "Reads get -LOADING until the next full sync ends"
-                                   : "Send REPLICAOF again to complete the data");
+                       "the source's keys. Clients get -LOADING until the next full sync ends{}",
+                       is_active() ? ""
+                                   : ". Send REPLICAOF again, or accept the loss with REPLICAOF NO "
+                                     "ONE FORCE");
 }
 
 void Replicaof::begin_turn() {

@@ -60,7 +60,7 @@ class Replicaof {
   // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
   void look();
 
-  // Tells the write gate whether a source is followed, and whether the data is too stale to serve.
+  // Tells the write gate whether a source is followed, and whether the data may be served.
   void update_gate();
 
   // In a cluster: called before the data path enters the newest map, so that both go by the same.
@@ -112,6 +112,9 @@ class Replicaof {
   // Returns the error for a promotion without FORCE if data is missing, or an empty string.
   [[nodiscard]] std::string missing_data_error() const;
 
+  // Returns true if the site lacks its source's data, and no full sync is loading it.
+  [[nodiscard]] bool awaits_full_sync() const;
+
   // Returns true if this node's link has had a Sentinel's hello message within five seconds.
   [[nodiscard]] bool is_source_monitored() const;
 
@@ -132,6 +135,7 @@ class Replicaof {
  private:
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
   [[nodiscard]] bool has_commands() const;
+  [[nodiscard]] bool has_never_synced() const;
   void claim_if_due();
   void log_start();
 
