@@ -26,6 +26,7 @@ constexpr uint64_t kPrewriteGrowth = 4;
 // With larger fsyncs, writing each byte twice costs more than the inode's update.
 constexpr uint64_t kPrewriteSyncBytesMax = uint64_t{256} << 10;
 constexpr uint64_t kSyncsAveraged = 8;
+constexpr uint64_t kTinyPrewriteAfterBytes = 500;
 
 // What was fsynced is said by the next frame, or if none comes for so long by a mark. Longer: rot
 // in the last writes passes for a torn tail for longer. Shorter: who writes now and then pays for
@@ -431,9 +432,11 @@ bool AppendLog::is_segment_full() const {
 
 uint64_t AppendLog::bytes_to_prewrite() const {
   const uint64_t logged = distance(opened_at_, written_);
-  const bool helps = options_.policy == SyncPolicy::always && prewriting_helps_ &&
-                     logged >= options_.prewrite_after_bytes &&
-                     bytes_per_sync_ <= kPrewriteSyncBytesMax;
+  const bool helps =
+      options_.policy == SyncPolicy::always && prewriting_helps_ &&
+      logged >= QUORIS_LIMIT("log: tiny prewritten segments", options_.prewrite_after_bytes,
+                             kTinyPrewriteAfterBytes) &&
+      bytes_per_sync_ <= kPrewriteSyncBytesMax;
   return helps && may_prewrite_ ? std::min(options_.segment_bytes, kPrewriteGrowth * logged) : 0;
 }
 

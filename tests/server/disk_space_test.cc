@@ -56,6 +56,19 @@ TEST_CASE("disk space: writes are refused before the disk fails", "[server]") {
   CHECK(machine.ask(client, {"EXEC"}) == "*1\r\n:1\r\n");
 }
 
+TEST_CASE_METHOD(SmallDisk, "disk space: prewritten zeros take no space from data", "[server]") {
+  REQUIRE(ask({"CONFIG", "SET", "appendfsync", "always"}) == "+OK\r\n");
+  for (int key = 0; key < 10; ++key) REQUIRE(write(key) == "+OK\r\n");
+  CHECK(durability().log()->prewritten() > 0);
+  SECTION("the node fills the disk") { CHECK(fill() > 140); }
+  SECTION("another program does") {
+    disk().set_capacity(disk().bytes_used() + 100'000);
+    advance_ms(2'000);
+  }
+  CHECK(durability().log()->prewritten() == 0);
+  CHECK(durability().log()->figures().failures == 0);
+}
+
 TEST_CASE_METHOD(SmallDisk, "disk space: a full disk has ways out", "[server]") {
   const int keys = fill();
   SECTION("a larger volume") { disk().set_capacity(4 * kCapacity); }
