@@ -18,6 +18,7 @@ constexpr auto kGates = std::to_array<FeatureGate>({
     {.feature = Feature::stored_key_groups, .since = "0.6.0", .reads_stored_data = true},
     {.feature = Feature::split_on_request, .since = "0.7.0"},
     {.feature = Feature::durable_default, .since = "0.7.0"},
+    {.feature = Feature::strict_by_default, .since = "0.7.0"},
 });
 
 constexpr bool is_obsolete(const FeatureGate& gate) { return gate.is_obsolete_in(kThisRelease); }

@@ -25,8 +25,9 @@ enum class Feature : uint8_t {
   stored_surplus_marks,  // a member that is marked as surplus causes no automatic split
   stored_key_groups,     // a cluster with key groups may split
   // Gates for rolling upgrades.
-  split_on_request,  // a map without `auto-split` means `no`
-  durable_default,   // a member defaults to `appendfsync always`, and reports a weaker policy
+  split_on_request,   // a map without `auto-split` means `no`
+  durable_default,    // a member defaults to `appendfsync always`, and reports a weaker policy
+  strict_by_default,  // `strict-order auto` takes effect
 };
 
 // The version of project() in CMakeLists.txt.

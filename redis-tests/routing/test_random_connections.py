@@ -180,9 +180,9 @@ class Connections:
         cls.addClassCleanup(cls.single.stop)
 
     def play(self, seed, is_strict):
-        # One partition keeps the order of all data commands without being asked to.
+        # One partition keeps the order of all data commands in any case.
         steps = make_steps(seed, STEPS, is_strict or self.SHAPE != SHARDED)
-        setup = [("CONSISTENCY", "ORDER", "STRICT")] if is_strict else []
+        setup = [] if is_strict else [("CONSISTENCY", "ORDER", "RELAXED")]
         with contextlib.ExitStack() as stack:
             play = Play(stack, self.cluster.nodes, self.single, seed, setup)
             step = None
@@ -206,10 +206,10 @@ class Connections:
         for seed in range(first, first + rounds):
             self.play(seed, is_strict)
 
-    def test_default_order(self):
+    def test_relaxed_order(self):
         self.play_all(is_strict=False)
 
-    def test_strict_order(self):
+    def test_default_order(self):
         self.play_all(is_strict=True)
 
 

@@ -46,7 +46,11 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
     return level == Level::quorum || level == Level::strong;
   };
   const Consistency levels = session.consistency;
-  if (session.policy.has_fixed_routes || !is_quorum(levels.read) ||
+  // A connection that reads at ONE would otherwise send its strict writes one at a time.
+  const bool is_read_level_met =
+      is_quorum(levels.read) ||
+      (session.strict_order && command.may_change_data() && levels.read < Level::quorum);
+  if (session.policy.has_fixed_routes || !is_read_level_met ||
       (command.may_change_data() && !is_quorum(levels.write))) {
     return Sequencing::never;
   }

@@ -167,7 +167,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
   member::Command& command = request.command;
   // Requests are ordered per connection id, so give unordered ones an id that no session has.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
-  command.order.is_strict = session.strict_order && request.is_ordered;
+  command.order.is_strict = session.strict_order && request.is_ordered && !request.is_part_of_read;
   if (began_ns == 0) began_ns = runtime_.env().clock.monotonic_ns();
   command.now_us = began_ns / kNsPerUs;
   LinkHooks* const link = request.is_ordered ? session.link : nullptr;
@@ -458,6 +458,7 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
     const Work kind = read.is_batched ? Work::batched_read : Work::split_read;
     run->ticket = requests().open(raw(session.id()), {.kind = kind}, on_turn);
   }
+  for (Request& part : read.requests) part.is_part_of_read = true;
   send_all(session, std::move(read.requests),
            [this, run, round = ++run->round,
             validation = std::move(read.validation)](std::vector<Response>&& responses) {
@@ -478,6 +479,7 @@ void Driver::validate_split_read(const RunPtr& run, Session& session, std::vecto
     run->responses.front().outcome = Outcome::refused;
     return requests().note_answered(run->ticket);
   }
+  for (Request& check : checks) check.is_part_of_read = true;
   send_all(session, std::move(checks), [this, run, round = run->round](Responses verdicts) {
     if (run->plan == nullptr || run->round != round) return;
     shared_.tracer().note(run->trace, "validation of the snapshot answered");

@@ -34,6 +34,7 @@ struct Request {
   // The consistency level under which statistics count the request; empty for internal requests.
   std::optional<AskedAt> counted = {};
   bool is_ordered = true;  // if false, the connection's other requests don't wait for this one
+  bool is_part_of_read = false;  // it runs beside the other parts, even with strict order
 
   // Returns a request on behalf of a client. `content` is a RemoteRequest (remote_request.h).
   [[nodiscard]] static Request of(const Consistency& levels, PartitionIndex partition, bool is_read,

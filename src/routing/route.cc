@@ -9,14 +9,27 @@ namespace quoris::server {
 
 namespace {
 
-// Returns true if `strict-order` or `atomic-multi-key-commands yes` forbids splitting the command.
-bool is_kept_whole(const command::Command& command, const ConnectionPolicy& policy) {
+// Returns true if strict order lets the command run in parts, while its connection waits.
+bool has_parts_in_strict_order(const command::Command& command, const ConnectionPolicy& policy,
+                               KeySpread spread) {
+  // DBSIZE is polled by monitoring, so it must not lock all partitions.
+  if (command.spec->split == command::Split::all_partitions)
+    return command.has(command::fast) && command.has(command::readonly);
+  if (command.spec->split != command::Split::by_key || spread != KeySpread::several_slots)
+    return false;
+  return command.may_change_data() ? !policy.has_atomic_writes : policy.skips_snapshots;
+}
+
+// Returns true if strict order or `atomic-multi-key-commands yes` forbids splitting the command.
+bool is_kept_whole(const command::Command& command, const ConnectionPolicy& policy,
+                   KeySpread spread) {
   const command::Split split = command.spec->split;
   if (split == command::Split::none || split == command::Split::scan || policy.has_fixed_routes ||
       !policy.has_transactions) {
     return false;
   }
-  if (policy.is_strict && !QUORIS_PLANTED("order: a strict connection's commands are split")) {
+  if (policy.is_strict && !has_parts_in_strict_order(command, policy, spread) &&
+      !QUORIS_PLANTED("order: a strict connection's commands are split")) {
     return true;
   }
   return policy.has_atomic_commands && split != command::Split::random_key &&
@@ -27,7 +40,7 @@ bool is_split_up(const command::Command& command, const ConnectionPolicy& policy
                  const KeyPlacement& placement) {
   const command::Split split = command.spec->split;
   if (split == command::Split::none || placement.spread == KeySpread::unsharded ||
-      is_kept_whole(command, policy)) {
+      is_kept_whole(command, policy, placement.spread)) {
     return false;
   }
   if (split != command::Split::by_key) return true;
@@ -45,7 +58,8 @@ bool may_skip_primary(const command::Command& command, const ConnectionPolicy& p
                       const KeyPlacement& placement) {
   const Level level = command.may_change_data() ? policy.levels.write : policy.levels.read;
   return level <= Level::one && !policy.is_strict && !policy.routes_itself && !policy.is_debugged &&
-         (placement.spread == KeySpread::one_key || !is_kept_whole(command, policy));
+         (placement.spread == KeySpread::one_key ||
+          !is_kept_whole(command, policy, placement.spread));
 }
 
 std::optional<Route> local_route(const RouteProbe& probe) {

@@ -5,15 +5,18 @@
 #include <vector>
 
 #include "base/invariant.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/features.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
 #include "routing/blocking/blocking_plan.h"
 #include "routing/client_address.h"
 #include "routing/command_order.h"
 #include "routing/interleaved_reads.h"
+#include "routing/large_swap.h"
 #include "routing/messages/message_plan.h"
 #include "routing/remote_request.h"
 #include "routing/scatter_plans.h"
@@ -22,7 +25,6 @@
 #include "routing/shared_data.h"
 #include "routing/slot_checks.h"
 #include "routing/sort_patterns.h"
-#include "routing/spools/spool_service.h"
 #include "routing/tracing/tracer.h"
 #include "routing/transaction_plans.h"
 #include "search/schema/errors.h"
@@ -30,6 +32,7 @@
 #include "server/exec/exec.h"
 #include "server/exec/search/search_commands.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -139,7 +142,19 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
                   return request_of(call.session, work, call.command, call.arguments);
                 }) {}
 
+[[gnu::always_inline]] inline void Router::choose_order(Session& session, bool is_read) const {
+  const Consistency& levels = session.consistency;
+  // A connection that may store hints keeps its reads available too.
+  session.strict_order =
+      session.order == StrictOrder::yes ||
+      (session.order == StrictOrder::automatic && has_transactions(session) &&
+       levels.write >= Level::quorum && (!is_read || levels.read >= Level::quorum) &&
+       replication_.supports(topology::Feature::strict_by_default) &&
+       !QUORIS_PLANTED("order: the default is relaxed"));
+}
+
 bool Router::holds_back(Session& session, const command::Command* command) {
+  choose_order(session, command != nullptr && command->has(command::readonly));
   if (in_place_.continues_segment(session, command) || bundles_.continues(command)) return false;
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
@@ -205,7 +220,7 @@ Routed Router::route_message(Session& session, const command::Command& command,
     return true;
   if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
     return true;
-  if (command.spec->has(command::swaps_databases) && refuse_swap(session, *command.spec, reply)) {
+  if (command.spec->has(command::swaps_databases) && refuse_swap(call, reply)) {
     return true;
   }
   if (session.port == ClientPort::slots_replica && is_keyless_write(command)) [[unlikely]] {
@@ -275,6 +290,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   ClientFailover& failover = shared_.isolation().client_failover();
   if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
     return Routed::away;
+  choose_order(session, command.has(command::readonly));
   if (command.spec->handler == nullptr) {
     const Routed routed = route_other(session, command, arguments, reply);
     ReplicaReader::after_other(session, command, routed);
@@ -402,9 +418,9 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
   const Level level = session.consistency.read;
   if (level != Level::quorum && level != Level::strong) return false;
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
-  return !session.policy.has_fixed_routes && !session.strict_order &&
-         driver_.may_start(session, Work::batched_read) && !shared_.tracer().is_between() &&
-         replication_.requests().may_batch_reads();
+  if (session.strict_order && !driver_.may_start(session, Work::local_read)) return false;
+  return !session.policy.has_fixed_routes && driver_.may_start(session, Work::batched_read) &&
+         !shared_.tracer().is_between() && replication_.requests().may_batch_reads();
 }
 
 ConnectionPolicy Router::policy_of(const Session& session, const command::Command& command) const {
@@ -417,9 +433,11 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
   const AtomicCommands atomic = runtime_.values().atomic_multi_key_commands;
   policy.is_debugged = Scripts::is_debugged(session, command);
   policy.has_transactions = has_transactions(session);
-  policy.has_atomic_writes = atomic == AtomicCommands::writes || atomic == AtomicCommands::yes;
+  // Only a connection that has asked for strict order overrides the setting.
+  policy.has_atomic_writes = atomic == AtomicCommands::writes || atomic == AtomicCommands::yes ||
+                             session.order == StrictOrder::yes;
   policy.has_atomic_commands = atomic == AtomicCommands::yes;
-  policy.skips_snapshots = atomic == AtomicCommands::never;
+  policy.skips_snapshots = atomic == AtomicCommands::never && session.order != StrictOrder::yes;
   return policy;
 }
 
@@ -463,20 +481,21 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
 
 void Router::scatter(Route route, Session& session, const command::Command& command,
                      Arguments arguments) {
-  const bool is_strict = session.strict_order;
-  ScatterOptions options{
-      .follows_reads = command.has(command::readonly) && !driver_.may_start(session, Work::command),
-      .is_strict = is_strict};
-  if (route == Route::snapshot && !is_strict) options.isolation = ReadIsolation::snapshot;
+  ScatterOptions options{.follows_reads = command.has(command::readonly) &&
+                                          !driver_.may_start(session, Work::command)};
+  if (route == Route::snapshot) options.isolation = ReadIsolation::snapshot;
   if (allows_replicas(session, command)) {
     options.filter = [this, db = session.db](std::string_view name) {
       return !replication_.requests().has_hint(db, name);
     };
   }
   if (may_batch(session, command)) {
-    options.batching =
-        driver_.may_start(session, Work::split_read) ? Batching::if_cheaper : Batching::always;
+    const bool may_choose = !session.strict_order && driver_.may_start(session, Work::split_read);
+    options.batching = may_choose ? Batching::if_cheaper : Batching::always;
   }
+  // A batched read and a snapshot read hold the connection by themselves.
+  options.is_strict =
+      session.strict_order && route == Route::split && options.batching == Batching::never;
   if (command.spec->split == command::Split::scan) {
     options.count_keys = [this, db = session.db](PartitionIndex one) -> std::optional<size_t> {
       const member::Member& cluster = *runtime_.cluster();
@@ -486,9 +505,10 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
       return std::as_const(storage_.store()).db(replication_.keyspace(one, db)).size();
     };
   }
-  options.tries_sequencer =
-      is_keyless_write(command) && !session.policy.has_fixed_routes && has_transactions(session) &&
-      shared_.spools().wants_transaction(command.has(command::swaps_databases), arguments);
+  options.tries_sequencer = is_keyless_write(command) && !session.policy.has_fixed_routes &&
+                            has_transactions(session) && storage_.journal().map_generation() != 0 &&
+                            !(command.has(command::swaps_databases) &&
+                              is_large_swap(runtime_, storage_.store(), arguments));
   driver_.run(session, plan_scatter(command, arguments, std::move(options)), {},
               rank_of(session, command), {Recording::Kind::split, &command, arguments});
 }
@@ -499,6 +519,7 @@ void Router::look_ahead(Session& session, Arguments arguments) {
       !session.authenticated || session.in_multi() || session.drops_output()) {
     return;
   }
+  choose_order(session, true);
   if (!ReplicaReader::has_barrier(session)) reader_.look_ahead(session, arguments);
 }
 
@@ -727,11 +748,15 @@ bool Router::refuse_database(DbIndex number, resp::ReplyWriter& reply) const {
   return true;
 }
 
-bool Router::refuse_swap(const Session& session, const command::CommandSpec& spec,
-                         resp::ReplyWriter& reply) const {
-  const std::string refusal = driver_.routes_itself(session)
-                                  ? errors::not_in_cluster(spec.name)
-                                  : runtime_.cluster_databases().refusal(spec.name);
+bool Router::refuse_swap(const Call& call, resp::ReplyWriter& reply) const {
+  const std::string_view name = call.command.spec->name;
+  std::string refusal = driver_.routes_itself(call.session)
+                            ? errors::not_in_cluster(name)
+                            : runtime_.cluster_databases().refusal(name);
+  if (refusal.empty() && call.session.strict_order && has_transactions(call.session) &&
+      is_large_swap(runtime_, storage_.store(), call.arguments)) {
+    refusal = kSwapTooLarge;
+  }
   if (!refusal.empty()) reply.error(refusal);
   return !refusal.empty();
 }

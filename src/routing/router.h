@@ -90,6 +90,8 @@ class Router final : public CommandRouter {
   };
 
   // --- the steps of route()
+  // Decides whether the session's next command has strict order.
+  void choose_order(Session& session, bool is_read) const;
   // Adds the command to the growing segment or bundle. Returns false if it has to be routed.
   [[nodiscard]] bool append(const Call& call);
   // Returns true if the command is not to run. It has got its error, unless nobody would read that.
@@ -163,9 +165,9 @@ class Router final : public CommandRouter {
                                        resp::ReplyWriter& reply);
   // Writes an error and returns true if the cluster can't serve this database now.
   [[nodiscard]] bool refuse_database(DbIndex number, resp::ReplyWriter& reply) const;
-  // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
-  [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
-                                 resp::ReplyWriter& reply) const;
+  // Writes an error and returns true for a SWAPDB that would reach only some of the partitions, or
+  // would lock all of them for long.
+  [[nodiscard]] bool refuse_swap(const Call& call, resp::ReplyWriter& reply) const;
   // Returns true if this node serves the read of a READONLY connection instead of redirecting it.
   [[nodiscard]] bool is_replica_read(const Session& session, const command::Command& command,
                                      PartitionIndex partition) const;

@@ -57,8 +57,8 @@ PIPELINES = (
 
 
 def start_entrance(stack, binary, count):
-    """A default cluster, and a node of it that is not the sequencer."""
-    cluster = start_cluster(stack, binary, count, *SHARDED)
+    """A cluster with relaxed order, and a node of it that is not the sequencer."""
+    cluster = start_cluster(stack, binary, count, *SHARDED, "--strict-order", "no")
     cluster.wait_takes_transactions()
     return cluster, cluster.others(cluster.sequencer())[0]
 

@@ -186,7 +186,7 @@ def start_quoris(stack, binary, setup):
         stack.callback(nodes[0].kill)
     else:
         cluster = BinaryCluster(binary, *AOF, "--save", "", "--degraded-latency", "0",
-                                "--auto-split", "no")
+                                "--auto-split", "no", "--strict-order", "no")
         stack.callback(cluster.remove)
         nodes = [cluster.add() for _ in range(setup.nodes)]
         for node in nodes:

@@ -44,6 +44,7 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"slot-order", "order: a transaction overtakes the requests that join it"},
       {"snapshot-reads", "reads: a split read ignores its validation"},
       {"strict-order", "order: a strict request overtakes another partition's"},
+      {"strict-order", "order: the default is relaxed"},
       {"transaction-groups", "order: MSET and DEL are split"},
       {"transaction-groups", "order: a strict connection's commands are split"},
       {"write-ranks", "order: a MULTI has only its highest rank"},

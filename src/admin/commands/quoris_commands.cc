@@ -45,15 +45,24 @@ void set_levels_apart(NodeContext& context) {
   context.reply().ok();
 }
 
-// CONSISTENCY ORDER [STRICT | DEFAULT]
+// CONSISTENCY ORDER [STRICT | RELAXED | DEFAULT]
 void show_or_set_order(NodeContext& context) {
-  bool& is_strict = context.session().strict_order;
-  if (context.count() == 2) return context.reply().bulk(is_strict ? "STRICT" : "DEFAULT");
+  StrictOrder& order = context.session().order;
+  if (context.count() == 2) {
+    if (order == StrictOrder::automatic) return context.reply().bulk("DEFAULT");
+    return context.reply().bulk(order == StrictOrder::yes ? "STRICT" : "RELAXED");
+  }
+  if (context.count() > 3) return context.reply().error(errors::kSyntax);
   const std::string_view word = context.argument(2);
-  if (context.count() > 3 || (!command::is(word, "STRICT") && !command::is(word, "DEFAULT"))) {
+  if (command::is(word, "STRICT")) {
+    order = StrictOrder::yes;
+  } else if (command::is(word, "RELAXED")) {
+    order = StrictOrder::no;
+  } else if (command::is(word, "DEFAULT")) {
+    order = context.node().exec.rights().default_order(context.session());
+  } else {
     return context.reply().error(errors::kSyntax);
   }
-  is_strict = command::is(word, "STRICT");
   context.reply().ok();
 }
 

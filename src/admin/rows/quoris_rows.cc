@@ -93,7 +93,8 @@ constexpr auto kEachLevel = std::to_array<Argument>({
      .arguments = kLevels},
 });
 
-constexpr auto kOrders = std::array{word("strict", "STRICT"), word("default", "DEFAULT")};
+constexpr auto kOrders =
+    std::array{word("strict", "STRICT"), word("relaxed", "RELAXED"), word("default", "DEFAULT")};
 
 constexpr auto kOrder = std::to_array<Argument>({
     word("order", "ORDER"),

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -25,9 +24,6 @@ constexpr uint64_t kSpoolThoroughSweepUs = 2'000'000;
 
 // The spools take at most this multiple of their budget, because a replica may have less memory.
 constexpr size_t kSpoolOverdraft = 8;
-
-// A SWAPDB at the sequencer rewrites each key while all partitions are locked.
-constexpr size_t kJournalledSwapBytesMax = size_t{8} << 20;
 
 // A later watermark could exhaust the version clock.
 constexpr int64_t kWatermarkMsMax = version_ms(store::Version{UINT64_MAX}) - (int64_t{1} << 31);
@@ -81,21 +77,6 @@ size_t SpoolService::limit() const {
   const uint64_t spare = net_growth(storage_.budget().available(), storage_.hidden_memory());
   return std::clamp(storage_.journal().spools().bytes() + own_share(spare / 2), usual,
                     usual * kSpoolOverdraft);
-}
-
-bool SpoolService::wants_transaction(bool is_swap, std::span<const std::string_view> arguments) {
-  if (storage_.journal().map_generation() == 0) return false;
-  if (!is_swap) return true;
-  const store::PartitionLayout layout = runtime_.layout();
-  size_t local_bytes = 0;
-  for (const DbIndex db : storage_.store().created()) {
-    const uint64_t number = raw(layout.number_of(db));
-    const bool is_named =
-        parse_uint64(arguments[1]) == number || parse_uint64(arguments[2]) == number;
-    if (is_named && layout.holds_keys(db)) local_bytes += storage_.store().db(db).memory();
-  }
-  const topology::ClusterMap& map = runtime_.cluster()->map();
-  return local_bytes * map.members.size() <= kJournalledSwapBytesMax * map.replication_in_force;
 }
 
 // --- requests -----------------------------------------------------------------------------------

@@ -31,9 +31,6 @@ class SpoolService {
 
   void report_tables(TableSizes& tables) const { tables.add("journal_cuts", begun_.size()); }
 
-  // Returns true if a flush or SWAPDB should run as a transaction, so that it can be journalled.
-  [[nodiscard]] bool wants_transaction(bool is_swap, std::span<const std::string_view> arguments);
-
   // Returns false for a request of another kind.
   [[nodiscard]] bool serve(RemoteRequestReader& request, std::span<const PartitionIndex> partitions,
                            std::string& reply) {

@@ -40,6 +40,8 @@
 
 namespace quoris::server {
 
+enum class StrictOrder : uint8_t;
+
 class Connections;
 class Runtime;
 
@@ -239,7 +241,8 @@ class Session final : public StreamHandler, public Caller {
   uint32_t held_messages = 0;
   bool awaits_requests = false;  // its next command waits for the order of its connection
   bool awaits_barrier = false;   // its next command is a read that waits for a barrier
-  bool strict_order = false;     // CONSISTENCY ORDER STRICT
+  StrictOrder order{};           // as set by CONSISTENCY ORDER, the user or the setting
+  bool strict_order = false;     // what `order` means for the command at hand
 
   // In a cluster: its latest commands that could not run in place because they followed a request.
   uint16_t detours = 0;

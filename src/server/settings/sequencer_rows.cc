@@ -8,6 +8,7 @@ namespace {
 using V = SettingValues;
 
 constexpr std::string_view kAtomicCommands[] = {"no", "writes", "yes", "never"};
+constexpr std::string_view kStrictOrders[] = {"auto", "yes", "no"};
 constexpr std::string_view kDisconnectOnLossNames[] = {"auto", "yes", "no"};
 
 constexpr SettingRow kTransactionSettingRows[] = {
@@ -20,7 +21,8 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "scale with the number of nodes. `writes`: MSET, DEL and UNLINK at QUORUM and above. "
          "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
          "`no`: none. `never`: none, and MGET, EXISTS and TOUCH need not show a single moment, "
-         "which suits caches. Set it on all nodes, with `CLUSTER CONFIG SET`."},
+         "which suits caches. KEYS and flushes are also transactions with strict order. Set it on "
+         "all nodes, with `CLUSTER CONFIG SET`."},
     {.name = "key-groups",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map | multi_word | adds_up,
@@ -35,10 +37,12 @@ constexpr SettingRow kTransactionSettingRows[] = {
     {.name = "strict-order",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
-     .kind = YesNo{&V::strict_order},
-     .help = "`yes`: new connections get exactly the order and atomicity of one Redis. Their "
-             "pipelines and multi-key commands then run on one node (the sequencer). A user's rule "
-             "`strict-order=` and `CONSISTENCY ORDER` override it."},
+     .kind = choice<&V::strict_order>(kStrictOrders),
+     .help = "Gives new connections to a sharded cluster the order and atomicity of one Redis. "
+             "`auto`: at QUORUM and above, except in client mode `slots`. `yes`: always, so "
+             "without hints. `no`: [relaxed order](sharding.md#relaxed-order), in which pipelined "
+             "writes scale with the nodes. A user's rule `strict-order=` and `CONSISTENCY ORDER` "
+             "override it."},
     {.name = "replica-reads",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,

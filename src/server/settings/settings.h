@@ -47,6 +47,9 @@ enum class ClusterClientMode : uint8_t { any, slots, single };
 // Which commands on several partitions run as transactions instead of being split.
 enum class AtomicCommands : uint8_t { no, writes, yes, never };
 
+// The order of a connection's commands across partitions. Router::choose_order() applies it.
+enum class StrictOrder : uint8_t { automatic, yes, no };
+
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };
 
@@ -198,7 +201,7 @@ struct SettingValues {
   int64_t request_timeout_ms = 2'500;
   uint64_t transaction_size_limit = 256 * kMiB;
   AtomicCommands atomic_multi_key_commands = AtomicCommands::writes;
-  bool strict_order = false;
+  StrictOrder strict_order = StrictOrder::automatic;
   bool replica_reads = true;
   uint64_t script_undo_limit = 64 * kMiB;  // ignored
   bool lazyfree_lazy_user_del = false;

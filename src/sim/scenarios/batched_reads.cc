@@ -113,6 +113,7 @@ class BatchedReadsScenario final : public ClientScenario {
 extern constexpr ScenarioRow kBatchedReadsScenario = {
     .name = "batched-reads",
     .help = "pipelined MGETs on growing counters in several partitions: in order, never stale",
-    .make = &make_scenario<BatchedReadsScenario>};
+    .make = &make_scenario<BatchedReadsScenario>,
+    .tests_relaxed_order = true};
 
 }  // namespace quoris::sim

@@ -85,6 +85,8 @@ struct ScenarioRow {
   bool needs_larger_cluster = false;
   // It tolerates any placement of keys without hash tags. All non-exclusive scenarios must.
   bool allows_key_groups = !is_exclusive;
+  // It tests the mechanisms of relaxed order, and gets `strict-order no` if it is named.
+  bool tests_relaxed_order = false;
 };
 
 [[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();

@@ -43,6 +43,11 @@ bool expects_members(const std::pair<std::string, std::string>& setting) {
   return setting.first == "bootstrap-expect" && setting.second != "0";
 }
 
+bool has_order_setting(const SimOptions& options) {
+  return std::ranges::any_of(options.settings,
+                             [](const auto& setting) { return setting.first == "strict-order"; });
+}
+
 class Swarm {
  public:
   Swarm(SimOptions& options, uint64_t seed) : options_(options), seed_(seed) {}
@@ -276,6 +281,7 @@ void Swarm::draw_settings() {
   if (draws.chance(300)) set("repair-interval", draws.between(1, 5));
   if (draws.chance(300)) set("consistency", "strong");
   if (draws.chance(150)) set("replica-reads", "no");
+  if (rng("order").chance(300)) relax_order(options_);
   found_as_shipped(options_);
   SimRng timing = rng("timing");
   if (timing.chance(300)) draw_timing(timing, options_);
@@ -378,6 +384,7 @@ void Swarm::configure_scenarios() {
     SimRng draws = rng("configuration of " + name);
     if (row.configure != nullptr) row.configure(draws, options_);
     if (row.is_exclusive) options_.clients = 0;
+    if (row.tests_relaxed_order && !is_open("scenario")) relax_order(options_);
   }
   // Some runs have no faults, so that every request of every scenario has to succeed.
   if (options_.is_search && is_open("faults") && rng("no faults").chance(50)) {
@@ -424,6 +431,14 @@ void add_fault(SimOptions& options, FaultKind kind) {
   std::vector<FaultKind>& kinds = options.fault_kinds;
   if (options.is_given("faults") || std::ranges::find(kinds, kind) != kinds.end()) return;
   kinds.push_back(kind);
+}
+
+void relax_order(SimOptions& options) {
+  if (!has_order_setting(options)) options.settings.emplace_back("strict-order", "no");
+}
+
+bool has_default_order(const SimOptions& options) {
+  return !has_order_setting(options) && options.upgrade_from == nullptr;
 }
 
 // Machine takes the presence of the setting as the sign. A later value replaces this one.

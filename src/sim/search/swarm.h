@@ -24,6 +24,12 @@ void add_fault(SimOptions& options, FaultKind kind);
 // (topology/formation.h). The search always does; other runs serve data from the first moment.
 void found_as_shipped(SimOptions& options);
 
+// Adds `strict-order no`, unless the run has a value for that setting.
+void relax_order(SimOptions& options);
+
+// Returns true if connections at QUORUM and above get strict order throughout the run.
+[[nodiscard]] bool has_default_order(const SimOptions& options);
+
 // The configuration of a run in one line.
 [[nodiscard]] std::string describe_options(const SimOptions& drawn);
 

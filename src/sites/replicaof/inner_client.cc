@@ -83,7 +83,7 @@ InnerClient::InnerClient(Runtime& runtime, Connections& connections, std::string
   session_->consistency = runtime_.values().consistency;  // whatever the default user's is
   // At a lower level a write of the source could be lost, or become a hint that outlives the link.
   if (policy.is_replayed) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
-  session_->strict_order = false;
+  session_->order = StrictOrder::no;
   session_->no_evict = true;
   session_->policy = policy;
   session_->link = link;

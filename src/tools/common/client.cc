@@ -57,6 +57,7 @@ Status Client::connect() {
   } else {
     done = ask_for_all_keys();
   }
+  if (done && is_relaxed_) done = ask_for_relaxed_order();
   if (options_.mode == Mode::importing) connection_->prefix_asking();
   if (!done || db_ == DbIndex{0}) return done;
   return handshake_step({"SELECT", std::to_string(raw(db_))}, "cannot select the database");
@@ -91,6 +92,16 @@ Status Client::enter_cluster() {
   Status done = is_single ? ok() : handshake_step({"ASKING"}, "ASKING");
   if (!done) return done;
   return handshake_step({"CONSISTENCY", "READ", "QUORUM", "WRITE", "QUORUM"}, "CONSISTENCY");
+}
+
+// An error costs only speed. Older releases lack the word, and a user may lack the command.
+Status Client::ask_for_relaxed_order() {
+  return handshake_step({"CONSISTENCY", "ORDER", "RELAXED"}, {});
+}
+
+Status Client::relax_order(const resp::Value& info) {
+  if (info_number(info, "cluster_partitions") <= 1 || std::exchange(is_relaxed_, true)) return ok();
+  return retry([this](Connection& /*connection*/) { return ask_for_relaxed_order(); });
 }
 
 void Client::pin_cluster(const std::string& id, const std::vector<HostPort>& members) {

@@ -84,6 +84,10 @@ class Client {
   // clusters, because behind a tunnel a member's address may lead anywhere.
   void pin_cluster(const std::string& id, const std::vector<HostPort>& members);
 
+  // If `info` is the INFO of a sharded Quoris cluster, lets that run this client's pipelines on all
+  // nodes at once. Commands on one key keep their order.
+  [[nodiscard]] Status relax_order(const resp::Value& info);
+
   // Returns whether a command that got this error should be repeated.
   [[nodiscard]] bool is_transient(std::string_view error) const;
 
@@ -111,6 +115,7 @@ class Client {
   [[nodiscard]] Status connect();
   [[nodiscard]] Status enter_cluster();
   [[nodiscard]] Status ask_for_all_keys();
+  [[nodiscard]] Status ask_for_relaxed_order();
   [[nodiscard]] Status judge_handshake(const Result<resp::Value>& reply, std::string_view failure);
   [[nodiscard]] Status handshake_step(std::initializer_list<std::string_view> words,
                                       std::string_view failure);
@@ -125,6 +130,7 @@ class Client {
   DbIndex db_{0};
   std::string problem_;
   uint64_t progress_us_ = 0;
+  bool is_relaxed_ = false;
 };
 
 [[nodiscard]] inline bool is_redirect(std::string_view error) {

@@ -26,8 +26,7 @@ HostPort announced_address(const Client& node, std::string_view text) {
                            parse_int64(text.substr(colon + 1)).value_or(0));
 }
 
-Result<bool> is_redis_cluster_node(Client& server) {
-  const Result<resp::Value> info = server.call({"INFO"});
+Result<bool> is_redis_cluster_node(Client& server, const Result<resp::Value>& info) {
   if (!info) return info.error();
   if (resp::error_in(*info).empty()) return describes_redis_cluster(*info);
   // HELLO needs no permission, and only Quoris knows NODES.
@@ -39,8 +38,8 @@ Result<bool> is_redis_cluster_node(Client& server) {
   return nodes->text.starts_with("ERR unknown command");
 }
 
-Result<bool> is_one_of_several_shards(Client& server) {
-  Result<bool> is_node = is_redis_cluster_node(server);
+Result<bool> is_one_of_several_shards(Client& server, const Result<resp::Value>& info) {
+  Result<bool> is_node = is_redis_cluster_node(server, info);
   if (!is_node || !*is_node) return is_node;
   const Result<resp::Value> state = server.call({"CLUSTER", "INFO"});
   if (!state) return state.error();
@@ -54,7 +53,7 @@ bool describes_redis_cluster(const resp::Value& info) {
 }
 
 Status refuse_one_shard(Client& server) {
-  const Result<bool> is_shard = is_one_of_several_shards(server);
+  const Result<bool> is_shard = is_one_of_several_shards(server, server.call({"INFO"}));
   if (!is_shard) return is_shard.error();
   if (!*is_shard) return ok();
   return Error{Errc::unsupported,
@@ -63,15 +62,16 @@ Status refuse_one_shard(Client& server) {
 }
 
 Status Site::discover() {
-  const Result<bool> is_node = is_redis_cluster_node(entry_);
+  const Result<bool> is_node = is_redis_cluster_node(entry_, entry_.call({"INFO"}));
   if (!is_node) return is_node.error();
   return *is_node ? read_slots(entry_) : ok();
 }
 
 Status Site::discover_if_sharded() {
-  const Result<bool> is_shard = is_one_of_several_shards(entry_);
+  const Result<resp::Value> info = entry_.call({"INFO"});
+  const Result<bool> is_shard = is_one_of_several_shards(entry_, info);
   if (!is_shard) return is_shard.error();
-  return *is_shard ? read_slots(entry_) : ok();
+  return *is_shard ? read_slots(entry_) : entry_.relax_order(*info);
 }
 
 Client& Site::node_at(const HostPort& address, Client::Mode mode) {

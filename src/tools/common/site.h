@@ -29,6 +29,7 @@ class Site {
   [[nodiscard]] Status discover();
 
   // Like discover(), but a Redis Cluster of one shard is still reached at the given address.
+  // A sharded Quoris cluster is asked for relaxed order.
   [[nodiscard]] Status discover_if_sharded();
 
   // Reads the slot table again, if there is one.

@@ -92,6 +92,8 @@ Result<std::set<DbIndex>> ServerKeys::discover() {
   if (is_redis_cluster) {
     if (const Status found = site_.discover(); !found) return found.error();
   }
+  if (Status relaxed = site_.masters().front()->relax_order(*info); !relaxed)
+    return relaxed.error();
   if (is_quoris || is_redis_cluster) {
     for (uint16_t db = 0; db < kClusterDatabases; ++db) databases.insert(DbIndex{db});
   }

@@ -140,8 +140,15 @@ void Rights::change_levels(Session& session, const access::User* previous) const
   if (own.read || before.read) session.consistency.read = own.read.value_or(usual.read);
   if (own.write || before.write) session.consistency.write = own.write.value_or(usual.write);
   if (session.user->has_order_rule() || (previous != nullptr && previous->has_order_rule())) {
-    session.strict_order = session.user->strict_order().value_or(runtime_.values().strict_order);
+    session.order = default_order(session);
   }
+}
+
+StrictOrder Rights::default_order(const Session& session) const {
+  if (session.user == nullptr || !session.user->has_order_rule()) {
+    return runtime_.values().strict_order;
+  }
+  return session.user->strict_order() == true ? StrictOrder::yes : StrictOrder::no;
 }
 
 void Rights::admit(Session& session) {
@@ -149,7 +156,7 @@ void Rights::admit(Session& session) {
   session.authenticated = default_->needs_no_login();
   log_in_by_certificate(session);
   session.consistency = runtime_.values().consistency;
-  session.strict_order = runtime_.values().strict_order;
+  session.order = runtime_.values().strict_order;
   change_levels(session, nullptr);
   bind(session);
 }

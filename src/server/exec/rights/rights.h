@@ -24,6 +24,8 @@
 
 namespace quoris::server {
 
+enum class StrictOrder : uint8_t;
+
 class Caller;
 class Connections;
 class Exec;
@@ -55,6 +57,9 @@ class Rights {
   // Sets the user of a new connection, or after RESET: the user that the client's certificate names
   // (tls-auth-clients-user), or else the default user.
   void admit(Session& session);
+
+  // Returns the order of the session's user, or else that of the setting.
+  [[nodiscard]] StrictOrder default_order(const Session& session) const;
 
   // False: name and password don't fit. `command`: as the client called it, for ACL LOG.
   [[nodiscard]] bool log_in(Session& session, std::string_view name, std::string_view password,

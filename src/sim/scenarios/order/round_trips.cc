@@ -178,6 +178,7 @@ extern constexpr ScenarioRow kRoundTripsScenario = {
     .is_exclusive = true,
     .configure = &configure_round_trips,
     .make = &make_scenario<RoundTripsScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .tests_relaxed_order = true};
 
 }  // namespace quoris::sim

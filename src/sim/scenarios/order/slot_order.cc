@@ -121,6 +121,7 @@ extern constexpr ScenarioRow kSlotOrderScenario = {
     .help = "held writes, hints, scripts and transactions on a few slots: every reply is predicted",
     .permille = 70,
     .configure = &configure_transactions,
-    .make = &make_scenario<SlotOrder>};
+    .make = &make_scenario<SlotOrder>,
+    .tests_relaxed_order = true};
 
 }  // namespace quoris::sim

@@ -301,6 +301,7 @@ extern constexpr ScenarioRow kWriteRanksScenario = {
     .help = "whoever sees a job, a released lock or a message also sees the writes sent before it",
     .permille = 80,
     .configure = &configure_write_ranks,
-    .make = &make_scenario<WriteRanks>};
+    .make = &make_scenario<WriteRanks>,
+    .tests_relaxed_order = true};
 
 }  // namespace quoris::sim

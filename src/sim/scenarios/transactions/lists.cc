@@ -23,6 +23,7 @@
 #include "sim/check/transaction_history.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
@@ -152,7 +153,8 @@ class TransactionLists final : public TransactionScenario {
   // --- requests
 
   [[nodiscard]] bool is_strict(const Worker& worker) const override {
-    return variant_ == Variant::strict && worker.index + 1 < kWorkers;
+    return variant_ == Variant::strict && worker.index + 1 < kWorkers &&
+           !has_default_order(context().options);
   }
 
   // A client whose setup fails sends nothing that could be checked.
@@ -168,8 +170,9 @@ class TransactionLists final : public TransactionScenario {
     if (may_write && variant_ == Variant::fills_memory && rng.chance(200))
       add_filler(rng, pipeline);
     const uint64_t choice = rng.below(100);
-    if (choice < 30 || (is_strict(worker) && rng.chance(500))) {
-      for (uint64_t left = rng.between(1, is_strict(worker) ? 4 : 2); left > 0; --left) {
+    const bool tests_order = variant_ == Variant::strict && worker.index + 1 < kWorkers;
+    if (choice < 30 || (tests_order && rng.chance(500))) {
+      for (uint64_t left = rng.between(1, tests_order ? 4 : 2); left > 0; --left) {
         const size_t list = rng.below(round.keys.size());
         add_command(worker, round, draw_step(rng, round, list, may_write), pipeline);
       }
@@ -348,11 +351,12 @@ class TransactionLists final : public TransactionScenario {
                              const Words& keys, Route route) const {
     const bool is_sequenced =
         keys.empty() ? context().options.partitions > 1 : spans_partitions(keys);
-    round.history.transactions.push_back({.connection = worker.connection(),
-                                          .route = is_sequenced ? Route::sequencer : route,
-                                          .partition = keys.empty() ? 0 : partition_of(keys[0]),
-                                          .is_strict = is_strict(worker),
-                                          .steps = std::move(steps)});
+    round.history.transactions.push_back(
+        {.connection = worker.connection(),
+         .route = is_sequenced ? Route::sequencer : route,
+         .partition = keys.empty() ? 0 : partition_of(keys[0]),
+         .is_strict = is_strict(worker) || has_default_order(context().options),
+         .steps = std::move(steps)});
     return round.history.transactions.size() - 1;
   }
 
@@ -460,7 +464,7 @@ extern constexpr ScenarioRow kTransactionMemoryScenario = {
 
 extern constexpr ScenarioRow kStrictOrderScenario = {
     .name = "strict-order",
-    .help = "with strict-order, the history is serializable in the order of each connection",
+    .help = "with strict order, the history is serializable in the order of each connection",
     .permille = 70,
     .configure = &configure_transactions,
     .make = &make_transaction_lists<TransactionLists::Variant::strict>};
