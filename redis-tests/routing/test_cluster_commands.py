@@ -194,7 +194,7 @@ class OneNode(NodeClusterClients, Tools):
 def has_three_masters_with_slots(server):
     with server.client() as client:
         info = client.call("INFO", "cluster")
-        return (is_ok(server) and b"cluster_size:3" in info
+        return (is_ok(server) and b"\nredis_cluster_size 3\n" in client.call("METRICS")
                 and b"cluster_partitions_moving:0" in info)
 
 

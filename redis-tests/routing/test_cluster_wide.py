@@ -326,6 +326,11 @@ class ThreeNodes(Clients):
         self.assertEqual(*(re.findall(fields, client.call("INFO")) for client in (ours, theirs)))
         self.assertEqual(*(client.call("HELLO", 3)[b"mode"] for client in (ours, theirs)))
 
+    def test_info_shows_one_shard_unless_clients_route_by_slot(self):
+        for mode, size in (("single", "1"), ("any", "1"), ("slots", "3")):
+            self.configure("cluster-client-mode", mode)
+            self.assertEqual(self.cluster.nodes[0].info("cluster")["cluster_size"], size, mode)
+
     def test_single_runs_scripts_with_the_flag_no_cluster(self):
         script = "#!lua flags=no-cluster\nreturn redis.call('INCR', KEYS[1])"
         self.assertIn("'no-cluster' flag", self.second.reply("EVAL", script, 1, self.keys[0]))

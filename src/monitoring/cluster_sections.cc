@@ -109,7 +109,10 @@ void write_cluster_section(MonitoringParts& node, ClientPort port, InfoWriter& o
   out.add("cluster_boot", uint64_t{topology::start_count(cluster->boot())});
   out.add("cluster_state", figures.is_ok ? "ok" : "fail");
   out.add("cluster_known_nodes", figures.known_nodes);
-  out.add("cluster_size", figures.nodes_with_slots);
+  // Unless a client routes by slot, every node serves all keys. Ray refuses any other size.
+  const bool has_shards = node.runtime.client_mode(port) == ClusterClientMode::slots;
+  out.add("cluster_size",
+          has_shards ? figures.nodes_with_slots : std::min<size_t>(figures.nodes_with_slots, 1));
   write_slots_ports(node.runtime.values(), map, out);
   out.add("cluster_map_version", raw(map.version));
   out.add("cluster_map_hash", fmt::format("{:016x}", cluster->map_hash()));
