@@ -28,6 +28,7 @@ enum class Feature : uint8_t {
   split_on_request,   // a map without `auto-split` means `no`
   durable_default,    // a member defaults to `appendfsync always`, and reports a weaker policy
   strict_by_default,  // `strict-order auto` takes effect
+  locked_exports,     // the sequencer begins the snapshots of an export
 };
 
 // The version of project() in CMakeLists.txt.

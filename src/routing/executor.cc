@@ -16,6 +16,7 @@
 #include "routing/blocking/request_permit.h"
 #include "routing/in_place/journal.h"
 #include "routing/inline_scripts.h"
+#include "routing/locked_exports.h"
 #include "routing/scatter_plans.h"
 #include "routing/search/search_service.h"
 #include "routing/shared_data.h"
@@ -446,11 +447,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     return run_transaction(request, caller, reply);
   if (request.kind() == RemoteRequestKind::blocking) return run_blocking(request, caller, reply);
   if (request.kind() == RemoteRequestKind::export_step) {
-    // The sequencer, which runs a request as a part of a batch, holds no snapshots.
-    const auto step = decode_fields<ExportRequest>(request.word());
-    if (step && exec_.sequenced() == nullptr) {
-      reply = encode_fields(exec_.exports().serve(partition, *step));
-    }
+    reply = run_export_step(partition, request.word());
     return;
   }
   if (request.kind() == RemoteRequestKind::journal) {
@@ -489,6 +486,14 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   }
   bytes.copy_to(reply);
   if (request.stamp()) append_stamp(reply, primary_stamp());
+}
+
+std::string Executor::run_export_step(PartitionIndex partition, std::string_view word) {
+  const auto step = decode_fields<ExportRequest>(word);
+  if (!step) return {};
+  store::KeyObserver* const transaction = storage_.store().observer();
+  if (transaction != nullptr) return begin_locked_export(*transaction, *step);
+  return encode_fields(exec_.exports().serve(partition, *step));
 }
 
 bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {

@@ -123,6 +123,7 @@ class Executor final : public member::Executor {
   void read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched);
   void tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,
                      bool is_watch, std::string& reply);
+  [[nodiscard]] std::string run_export_step(PartitionIndex partition, std::string_view word);
   void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
   void run_from_link(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);

@@ -47,6 +47,7 @@ enum class RemoteRequestKind : uint8_t {
   // Like from_link, for the sequencer: a LinkTransactionStamp, and a LinkTransactionAnswer.
   link_transaction = 11,
   // One word, an ExportRequest. The reply is an ExportAnswer (exec/exports/export_protocol.h).
+  // For the sequencer, see locked_exports.h.
   export_step = 12,
   // An epoch and a change count. The reply is kInSyncReply if the partition's history has them.
   has_position = 16,

@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "routing/locked_exports.h"
 #include "routing/search/search_service.h"
 #include "routing/shared_data.h"
 #include "routing/spools/spool_service.h"
@@ -134,6 +135,8 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
 
 std::string TransactionRunner::answer_query(std::span<const PartitionIndex> partitions,
                                             std::string_view query) {
+  if (auto answer = answer_export_query(exec_.exports(), partitions, query))
+    return *std::move(answer);
   return search::answer_node_query(storage_.indexing().engine(), storage_.store(), partitions,
                                    query);
 }

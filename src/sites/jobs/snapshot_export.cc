@@ -3,15 +3,19 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/features.h"
 #include "command/export_errors.h"
 #include "rdb/index_data.h"
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
 #include "resp/refusals.h"
+#include "routing/locked_exports.h"
 #include "routing/remote_request.h"
 #include "routing/spools/cuts.h"
 #include "server/exec/exports/exports.h"
@@ -38,6 +42,12 @@ ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
   std::optional<ExportAnswer> answer = decode_fields<ExportAnswer>(reply);
   if (!answer) return {.error = std::string(command::errors::kNotKnownThere)};
   return *std::move(answer);
+}
+
+bool may_lock_partitions(const member::Replication& replication) {
+  return QUORIS_LIMIT("export: it begins as in a mixed cluster",
+                      replication.supports(topology::Feature::locked_exports), false) &&
+         !QUORIS_PLANTED("transactions: an export takes no locks");
 }
 
 void add_catalog(rdb::FileWriter& file, std::string_view catalog) {
@@ -115,8 +125,31 @@ void SnapshotExport::begin() {
   const Action for_copy =
       options_.dialect == rdb::Dialect::valkey ? Action::begin_valkey_copy : Action::begin_copy;
   if (options_.cut && count > 1 && !runtime_.upstream().is_active()) return begin_at_cut(for_copy);
+  if (!options_.cut && count > 1 && may_lock_partitions(*runtime_.replication()))
+    return begin_under_locks();
   request(options_.cut ? for_copy : Action::begin, partitions,
           [this](const Responses& responses) { on_begun(responses); });
+}
+
+void SnapshotExport::begin_under_locks() {
+  RemoteRequestWriter writer(RemoteRequestKind::export_step, ForwardedCaller("", ""));
+  writer.word(encode_fields(ExportRequest{.id = id_, .attempt = attempt_}));
+  const uint16_t count = runtime_.partitions();
+  runtime_.replication()->requests().submit(
+      {.connection = ~raw(options_.client),
+       .partition = member::sequencer_of(count),
+       .is_read = true,
+       .content = writer.take()},
+      [this, count, lifetime = std::weak_ptr(lifetime_)](member::Outcome outcome,
+                                                         std::string&& reply) {
+        if (lifetime.expired()) return;
+        if (outcome != member::Outcome::done) reply.clear();
+        Responses responses;
+        for (ExportAnswer& answer : locked_export_answers(reply, count)) {
+          responses.push_back({std::move(answer)});
+        }
+        later(0, [this, responses = std::move(responses)] { on_begun(responses); });
+      });
 }
 
 void SnapshotExport::begin_at_cut(Action action) {

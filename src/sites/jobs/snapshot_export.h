@@ -1,10 +1,11 @@
-// SnapshotExport: the export of a node or a cluster, with every transaction whole or absent.
+// SnapshotExport: the export of a node or a cluster, as it was at one moment.
 //
 // It begins a snapshot at the primary of each partition (server/exec/exports), and then reads them
-// page by page while clients go on. The `begin` requests name the newest known batch, so they all
-// see the same batches of transactions, or one of them says that it has applied a newer batch. In
-// that case the sequencer is paused until an attempt succeeds. Correctness does not depend on the
-// pause. docs/internals/transactions.md, "Exports".
+// page by page while clients go on. In a sharded cluster, they begin under the sequencer's locks.
+// Beside members of 0.6.0, and for a standby's follower, they only have the same transactions: the
+// `begin` requests name the newest known batch, or one of them says that it has applied a newer
+// one. In that case the sequencer is paused until an attempt succeeds. Correctness does not depend
+// on the pause. docs/internals/transactions.md, "Exports".
 #pragma once
 
 #include <cstdint>
@@ -92,6 +93,7 @@ class SnapshotExport {
   void on_cut(const Result<CopyPoint>& point);
 
   void begin();
+  void begin_under_locks();
   // The same for a full copy of a source with many partitions (routing/spools/cuts.h).
   void begin_at_cut(Action action);
   void on_begun(const Responses& responses);

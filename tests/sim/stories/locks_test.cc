@@ -204,9 +204,9 @@ TEST_CASE("locks: the sequencer does not use a replica that lacks the granted ve
 
 // --- exports ------------------------------------------------------------------------------------
 
-// Returns true if an export that reaches y before the writes, and x after them, has their key y.
-bool exports_y_around(void (*write)(Connection&)) {
-  ScriptedCluster cluster;
+// Returns the file of an export that reaches y before the writes, and x after them.
+std::string export_around(const Setup& setup, void (*write)(Connection&)) {
+  ScriptedCluster cluster(setup);
   Connection& reader = cluster.connect();
   Connection& writer = cluster.connect(kSequencer);
   writer.expect("SET x 1", "OK");
@@ -223,7 +223,27 @@ bool exports_y_around(void (*write)(Connection&)) {
     return file.size() > 2 * kMarkBytes &&
            file.ends_with(file.substr(file.find(kTag) + kTag.size(), kMarkBytes));
   });
-  return file.find("\x01y") != std::string::npos;  // a key follows its length
+  return file;
+}
+
+// A key follows its length.
+bool has_key(const std::string& file, char key) {
+  return file.find(std::string{'\x01', key}) != std::string::npos;
+}
+
+bool exports_y_around(void (*write)(Connection&)) {
+  return has_key(export_around({.tiny_limit = "export: it begins as in a mixed cluster"}, write),
+                 'y');
+}
+
+TEST_CASE("locks: an export has no write without an earlier one", "[sim][stories]") {
+  tell("transactions: an export takes no locks", [] {
+    const std::string file = export_around({}, [](Connection& writer) {
+      writer.expect("SET y 2", "OK");
+      writer.expect("SET z 2", "OK");
+    });
+    return has_key(file, 'x') && (has_key(file, 'y') || !has_key(file, 'z'));
+  });
 }
 
 TEST_CASE("locks: an export does not see half of a transaction", "[sim][stories]") {
