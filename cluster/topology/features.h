@@ -27,7 +27,7 @@ enum class Feature : uint8_t {
   // Gates for rolling upgrades.
   split_on_request,   // a map without `auto-split` means `no`
   durable_default,    // a member defaults to `appendfsync always`, and reports a weaker policy
-  strict_by_default,  // `strict-order auto` takes effect
+  strict_by_default,  // `strict-order auto` takes effect, and primaries serve runs of reads
   locked_exports,     // the sequencer begins the snapshots of an export
 };
 

@@ -200,8 +200,14 @@ bool Executor::validates(RemoteRequestReader& request, std::span<const DbIndex> 
   request.words(arguments_);
   const command::Command* const command = find_command();
   if (command == nullptr || command->spec->split != command::Split::by_key) return true;
-  const auto keys = split_words(*command, arguments_);
-  if (runtime_.replication()->requests().has_changed(keys, stamp.moment)) return true;
+  if (are_unchanged(split_words(*command, arguments_), databases, stamp.moment))
+    reply = kUnchangedReply;
+  return true;
+}
+
+bool Executor::are_unchanged(std::span<const std::string_view> keys,
+                             std::span<const DbIndex> databases, uint64_t moment) {
+  if (runtime_.replication()->requests().has_changed(keys, moment)) return false;
   // The read has removed the keys that had expired by then. A later expiry is a change too.
   for (size_t i = 0; i < keys.size(); ++i) {
     store::Keyspace& keyspace = storage_.store().db(databases[std::min(i, databases.size() - 1)]);
@@ -209,10 +215,9 @@ bool Executor::validates(RemoteRequestReader& request, std::span<const DbIndex> 
         keyspace.has_times() ? keyspace.find(keyspace.hashed(keys[i])) : nullptr;
     if (entry != nullptr && has_expired_data(*entry, runtime_.data_time_ms()) &&
         !QUORIS_PLANTED("reads: validation ignores expiry")) {
-      return true;
+      return false;
     }
   }
-  reply = kUnchangedReply;
   return true;
 }
 
@@ -326,6 +331,10 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   for (const PartitionIndex one : partitions) databases_.push_back(layout.keyspace(one, number));
   if (request.kind() == RemoteRequestKind::versions)
     return tell_versions(request, databases_, false, reply);
+  if (request.kind() == RemoteRequestKind::read_run) {
+    reply = serve_read_run(request, caller);
+    return;
+  }
   if (validates(request, databases_, reply)) return;
   caller.databases = databases_;
   request.words(arguments_);

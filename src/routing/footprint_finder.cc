@@ -65,7 +65,7 @@ void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footp
   using Kind = RemoteRequestKind;
   if (request.kind() == Kind::spool_read || request.kind() == Kind::search_part) return;
   DbIndex database = request.database();
-  if (request.kind() == Kind::versions) {
+  if (request.kind() == Kind::versions || request.kind() == Kind::read_run) {
     request.words(words_);
     for (const std::string_view key : words_) footprint.keys.push_back({database, key, false});
     return;

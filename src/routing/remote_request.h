@@ -71,6 +71,9 @@ enum class RemoteRequestKind : uint8_t {
   // A `command` and a `transaction` after ask_for_stay(). kind() reports them as those.
   observed_command = 27,
   observed_transaction = 28,
+  // Only as a batched read (read_runs.h). The content is the keys, and then either 0 and each key's
+  // command name and further arguments, or the ReadStamp to validate.
+  read_run = 29,
 };
 
 // Says where and when one part of a snapshot read has run.

@@ -8,10 +8,12 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
+#include "routing/read_runs.h"
 #include "routing/remote_request.h"
 #include "routing/tracing/tracer.h"
 #include "server/connection/connections.h"
@@ -61,6 +63,28 @@ std::optional<PartitionIndex> unconfirmed_partition(const ReplicaReader::Parts& 
     if (requests.is_barrier_pending(partition, round)) return partition;
   }
   return std::nullopt;
+}
+
+// Returns true if this node lacks a replica for one of the reads right behind the next command.
+bool has_remote_read_ahead(const ReplicaReader::Parts& parts, Session& session) {
+  const topology::ClusterMap& map = parts.runtime.cluster()->map();
+  if (map.members.size() <= map.replication_in_force) return false;
+  const resp::RequestReader& reader = session.reader();
+  const auto buffered = reader.commands().subspan(session.progress.executed);
+  for (size_t i = 1; i < std::min(buffered.size(), kReadsAheadMax); ++i) {
+    const std::span<const std::string_view> arguments = reader.arguments(buffered[i]);
+    const command::Command* const command = parts.runtime.commands().find(arguments.front());
+    if (command == nullptr || !may_join_read_run(*command) || arguments.size() < 2) break;
+    const PartitionIndex partition{raw(parts.runtime.database_of(arguments[1]))};
+    if (parts.replication.requests().read_role(partition) == ReadRole::none) return true;
+  }
+  return false;
+}
+
+// Returns true if reads behind the session's next command must not show an older state than it.
+bool leads_strict_reads(const ReplicaReader::Parts& parts, const Session& session) {
+  return session.strict_order && session.input_end() > session.next_command() + 1 &&
+         parts.runtime.partitions() > 1;
 }
 
 // Such a read is never worth a barrier, and that is known without looking at its keys.
@@ -172,7 +196,8 @@ void ReplicaReader::after_route(Session& session, const command::Command& comman
 // A read behind SUBSCRIBE, for example, must show the writes whose messages it has missed.
 void ReplicaReader::after_other(Session& session, const command::Command& command, Routed routed) {
   if (command.has(command::traces) || command.has(command::sets_levels)) return;
-  if (routed == Routed::away || (has_barrier(session) && !is_publish(command)))
+  if (routed == Routed::away ||
+      (has_barrier(session) && (session.strict_order || !is_publish(command))))
     drop_barriers(session);
 }
 
@@ -195,9 +220,10 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
   const uint64_t number = session.next_command();
   const ReadBarriers::Entry* entry = session.read_barriers->find(number);
   if (entry == nullptr && !is_worth_a_barrier(session)) return ReplicaRead::declined;
-  // With an earlier barrier, a read could show an older state than a read before it has shown.
-  if (entry != nullptr && session.strict_order && entry->opener != number &&
-      !QUORIS_PLANTED("reads: strict reads share a barrier")) {
+  const auto only = is_split_ ? std::nullopt : std::optional(keys_.front().partition);
+  if (session.strict_order && session.read_barriers->may_go_back(number, only) &&
+      !QUORIS_PLANTED("reads: a strict read ignores a newer read before it")) {
+    QUORIS_REACHED("server: a strict read follows a newer one");
     return ReplicaRead::declined;
   }
   const bool is_snapshot =
@@ -228,6 +254,7 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
   if (!pending) {
     if (entry == nullptr) return ReplicaRead::declined;
     barrier_began_ns_ = entry->began_ns;
+    barrier_mark_ = entry->barrier.mark;
     return ReplicaRead::ready;
   }
   // A command inside another one (CONSISTENCY ONE GET k) can't wait.
@@ -249,13 +276,14 @@ void ReplicaReader::await_barrier(Session& session) {
 bool ReplicaReader::is_worth_a_barrier(Session& session) const {
   // A busy client would always have commands that wait, and so delay its dismissal.
   if (session.is_dismissed) return false;
+  // A run would follow the barrier, and can take the local reads too.
+  if (session.strict_order && has_remote_read_ahead(parts_, session)) return false;
   if (is_split_) return true;  // as requests, its parts would hold the connection too
   const uint64_t number = session.next_command();
   // Otherwise each read between the transactions of a pipeline would add a round trip.
   if (session.read_barriers->was_held(number)) return false;
   // At the primary, one request costs the same round trip as a barrier.
   if (session.input_end() == number + 1) return !is_led_here_;
-  if (session.strict_order) return QUORIS_PLANTED("reads: strict reads share a barrier");
   // In one partition, all reads behind a write become requests anyway.
   if (parts_.runtime.partitions() > 1 || !has_buffered_write(session)) return true;
   drop_barriers(session);
@@ -274,8 +302,9 @@ bool ReplicaReader::has_buffered_write(Session& session) const {
 
 void ReplicaReader::open_barrier(Session& session) {
   const uint64_t ahead = QUORIS_PLANTED("reads: a barrier covers later input") ? 1 : 0;
-  session.read_barriers->add({.barrier = parts_.replication.requests().open_barrier(),
-                              .opener = session.next_command(),
+  member::Requests& requests = parts_.replication.requests();
+  if (leads_strict_reads(parts_, session)) static_cast<void>(requests.mark_changes());
+  session.read_barriers->add({.barrier = requests.open_barrier(),
                               .end = session.input_end() + ahead,
                               .began_ns = parts_.runtime.turn_began_ns()});
 }
@@ -351,6 +380,12 @@ void ReplicaReader::read(Session& session, const command::Command& command, Argu
     parts_.tracer.note_local_read(barrier_began_ns_);
   if (must_hold_) [[unlikely]]
     return run_and_hold(session, command, arguments, key);
+  // Keys that have not changed show the moment at which the barrier was opened.
+  if (!is_split_ && leads_strict_reads(parts_, session) &&
+      parts_.replication.requests().has_changed(
+          names_.empty() ? Arguments(&keys_.front().name, 1) : names_, barrier_mark_)) {
+    session.read_barriers->note_newer(keys_.front().partition, session.input_end());
+  }
   run(session, command, arguments, key, reply);
   if (constexpr size_t kKeptKeysMax = 16'384; arguments.size() > kKeptKeysMax) [[unlikely]] {
     std::vector<Key>().swap(keys_);

@@ -167,6 +167,7 @@ class ReplicaReader {
   std::vector<std::string_view> names_;  // if several keys are in one partition
   PartitionIndex pending_{0};            // has yet to confirm the barrier
   uint64_t barrier_began_ns_ = 0;
+  uint64_t barrier_mark_ = 0;
   bool must_hold_ = false;   // its reply must wait for a commit
   bool is_split_ = false;    // its keys are in several partitions
   bool is_led_here_ = true;  // this node is the primary of all its keys

@@ -17,7 +17,7 @@ bool has_parts_in_strict_order(const command::Command& command, const Connection
     return command.has(command::fast) && command.has(command::readonly);
   if (command.spec->split != command::Split::by_key || spread != KeySpread::several_slots)
     return false;
-  return command.may_change_data() ? !policy.has_atomic_writes : policy.skips_snapshots;
+  return !command.may_change_data() || !policy.has_atomic_writes;
 }
 
 // Returns true if strict order or `atomic-multi-key-commands yes` forbids splitting the command.

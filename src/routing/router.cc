@@ -137,6 +137,7 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       waits_(runtime, connections, exec, shared, *this),
       hinted_handoff_(runtime, storage, driver_, exec, replication),
       reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}),
+      read_runs_({runtime, connections, exec, replication, driver_}),
       in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared},
                 [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
                   return request_of(call.session, work, call.command, call.arguments);
@@ -301,13 +302,37 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (command.spec->routing == command::Routing::node_local) return Routed::here;
 
   if (refuse(call, reply)) return Routed::away;
+  if (session.read_run != nullptr && ReadRuns::serves(session)) [[unlikely]]
+    return read_runs_.take(session, command, arguments, reply);
   const Choice choice = choose(call, Probe(*this, call));
+  if (session.strict_order && may_begin_read_run(choice, call) && read_runs_.begin(session)) {
+    ReplicaReader::after_route(session, command, Route::snapshot);
+    return Routed::later;
+  }
   const Route route = run(choice, call, reply);
 
   if (route == Route::barrier) return Routed::later;
   ReplicaReader::after_route(session, command, route);
   note_route(route, session, command, arguments);
   return Routed::away;
+}
+
+bool Router::may_begin_read_run(const Choice& choice, const Call& call) {
+  Session& session = call.session;
+  const Route route = choice.route;
+  if (route < Route::in_place || route >= Route::cut_off || !may_join_read_run(call.command) ||
+      (session.open_slots() == 0 && session.input_end() == session.next_command() + 1)) {
+    return false;
+  }
+  const Level level = session.consistency.read;
+  const bool is_tracking = session.tracking() != nullptr && session.tracking()->is_on;
+  // A command inside another one can't wait, and a rate limit must precede the reads.
+  return (level == Level::quorum || level == Level::strong) && has_transactions(session) &&
+         runtime_.values().atomic_multi_key_commands != AtomicCommands::yes && !is_tracking &&
+         !session.is_dismissed && !session.policy.has_fixed_routes &&
+         !storage_.outbox().is_open() && !shared_.tracer().is_between() &&
+         !exec_.rights().rates().holds_for(session) && replication_.requests().may_batch_reads() &&
+         replication_.supports(topology::Feature::strict_by_default);
 }
 
 bool Router::run_search(Route route, const Call& call) {
@@ -442,6 +467,8 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
 }
 
 bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) {
+  // A snapshot would not follow the connection's open or uncertain work.
+  if (session.strict_order) return !driver_.may_start(session, Work::local_read);
   // The read must not overtake a split read that may be sent again.
   const bool is_nested = storage_.outbox().is_open() || shared_.tracer().is_between();
   if (is_nested || !driver_.may_start(session, Work::command)) return false;
@@ -520,7 +547,8 @@ void Router::look_ahead(Session& session, Arguments arguments) {
     return;
   }
   choose_order(session, true);
-  if (!ReplicaReader::has_barrier(session)) reader_.look_ahead(session, arguments);
+  if (!ReplicaReader::has_barrier(session) && !ReadRuns::serves(session))
+    reader_.look_ahead(session, arguments);
 }
 
 bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {

@@ -20,6 +20,7 @@
 #include "routing/driver.h"
 #include "routing/hinted_handoff.h"
 #include "routing/in_place/runner.h"
+#include "routing/read_runs.h"
 #include "routing/replica_reader.h"
 #include "routing/route.h"
 #include "routing/scatter_plans.h"
@@ -45,7 +46,9 @@ class Router final : public CommandRouter {
 
   void look_ahead(Session& session, Arguments arguments) override;
 
-  void cover_input(Session& session) override { reader_.cover_input(session); }
+  void cover_input(Session& session) override {
+    if (!ReadRuns::serves(session)) reader_.cover_input(session);
+  }
 
   [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
   void finish_prefetching() override;
@@ -72,7 +75,8 @@ class Router final : public CommandRouter {
 
   // Counts the reads of this node's clients that went to their primaries as requests.
   [[nodiscard]] uint64_t primary_reads() const {
-    return primary_reads_ + in_place_.appended_reads() + bundles_.stats().appended_reads;
+    return primary_reads_ + in_place_.appended_reads() + bundles_.stats().appended_reads +
+           read_runs_.reads();
   }
 
   [[nodiscard]] const Bundles& bundles() const { return bundles_; }
@@ -101,6 +105,8 @@ class Router final : public CommandRouter {
   [[nodiscard]] Route expected_route(const Call& call);
   // Returns the route that the command has taken, which differs only if it can't run in place.
   [[nodiscard]] Route run(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns true if a read with strict order may leave its route for a run (read_runs.h).
+  [[nodiscard]] bool may_begin_read_run(const Choice& choice, const Call& call);
   // Returns false if the search command takes its route like any other command.
   [[nodiscard]] bool run_search(Route route, const Call& call);
 
@@ -137,7 +143,8 @@ class Router final : public CommandRouter {
   [[nodiscard]] KeyPlacement placement_of(Session& session, const ConnectionPolicy& policy,
                                           const command::Command& command, Arguments arguments,
                                           PlannedKey key);
-  // Returns true if the split read is one of many that alternate with other commands.
+  // Returns true if the split read is one of many that alternate with other commands, or has strict
+  // order and follows other work.
   [[nodiscard]] bool is_interleaved(Session& session, KeySpread spread, Arguments keys);
   void scatter(Route route, Session& session, const command::Command& command, Arguments arguments);
   [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
@@ -197,6 +204,7 @@ class Router final : public CommandRouter {
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;
   ReplicaReader reader_;
+  ReadRuns read_runs_;
   InPlaceRunner in_place_;
   uint64_t primary_reads_ = 0;
 };

@@ -8,6 +8,8 @@ Parts:
                every link: means for one client that is not at the sequencer, with random keys
   writes       CPU of three nodes per MSET and DEL of several keys; at most 1.5 times the baseline's
   multiplexed  ioredis with 200 callers on one connection; at least 0.9 of the baseline's rate
+  order        the default order beside `strict-order no` on three and six nodes: the CPU of all
+               nodes, and round trips as in `trips`
 """
 
 import argparse
@@ -22,7 +24,7 @@ import sys
 import time
 import unittest
 
-from load import cpu_ns, pipelined, row
+from load import cpu_ns, key_name, pipelined, row
 from cost import (COMMANDS, KEY, Benchmark, Command, Result, Series, add_beside_option, choices_of,
                   fill, in_turn, main, positive, print_head, print_rates, start_cluster)
 from support import node_packages
@@ -139,7 +141,58 @@ def multiplexed(stack, options):
     print_rates(f"ioredis, {CALLERS} callers", by_binary)
 
 
-PARTS = {part.__name__: part for part in (trips, writes, multiplexed)}
+ORDERS = ("no", "auto")
+# `limit`: the goal for the CPU time of the default order over that of relaxed order.
+ORDERED = (Command("16 GET", 16, ["GET", KEY], 1.3),
+           Command("MGET of 10", 1, ["MGET", *[KEY] * 10], 1.3),
+           Command("a lone GET", 1, ["GET", KEY], 1.0),
+           Command("a lone SET", 1, ["SET", KEY, "v"], 1.0),
+           Command("16 SET in one slot", 16, ["SET", "{tag}" + KEY, "v"], 1.0),
+           Command("16 SET", 16, ["SET", KEY, "v"], None))
+
+
+def in_order(node, value, measure):
+    """Measures with this value of strict-order, which applies to new connections."""
+    node.call("CONFIG", "SET", "strict-order", value)
+    return measure()
+
+
+def trips_of(node, command, rounds):
+    samples = []
+    with node.client() as client:
+        for _ in range(rounds):
+            commands = [[word.replace(KEY, key_name(random.randrange(KEYS)))
+                         for word in command.words] for _ in range(command.pipeline)]
+            time.sleep(PAUSE_S)
+            begin = time.monotonic()
+            pipelined(client, commands)
+            samples.append((time.monotonic() - begin) * 1000 / (2 * DELAY_MS))
+    return f"{statistics.median(samples):.1f}"
+
+
+def order(stack, options):
+    for count in (3, 6):
+        cluster, node = start_entrance(stack, next(iter(options.binaries.values())), count)
+        fill(node)
+        costs = []
+        for command in ORDERED:
+            relaxed, strict = both = [Series(functools.partial(
+                in_order, node, value, Benchmark(command, node, cluster.pids(), options.seconds)))
+                for value in ORDERS]
+            in_turn(both, options)
+            costs.append([*(f"{one.median('cpu_us'):.1f}" for one in both),
+                          strict.over(relaxed, "cpu_us"), command.limit or ""])
+        for sender, receiver in itertools.permutations(cluster.nodes, 2):
+            sender.call("FAULT", "DELAY", DELAY_MS, "TO", receiver.name)
+        print_head(f"{count} nodes, medians:", "requests", "us per command: relaxed", "default",
+                   "ratio", "goal", "round trips: relaxed", "default")
+        for command, cost in zip(ORDERED, costs):
+            measure = functools.partial(trips_of, node, command, 3 * options.rounds)
+            row(command.label, *cost, *(in_order(node, value, measure) for value in ORDERS))
+        stack.close()
+
+
+PARTS = {part.__name__: part for part in (trips, writes, multiplexed, order)}
 
 
 def parse_options():
@@ -149,7 +202,7 @@ def parse_options():
                         help="comma-separated (all)")
     parser.add_argument("--rounds", type=positive(int), default=9, help="(%(default)s)")
     parser.add_argument("--seconds", type=positive(float), default=1,
-                        help="of one measurement in writes and multiplexed (%(default)s)")
+                        help="of one measurement of CPU time (%(default)s)")
     add_beside_option(parser)
     return parser.parse_args()
 

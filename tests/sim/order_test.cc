@@ -20,7 +20,7 @@ TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
       run_simulation(options_of({"--search", "--scenario", "round-trips", "--nodes", nodes}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
-  CHECK(report.measurements.size() == 13);
+  CHECK(report.measurements.size() == 18);
 }
 
 TEST_CASE("order: connections keep their order under crashes and partitions", "[sim]") {
@@ -63,6 +63,15 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   options.plant = bug;
   // About one seed in 60 finds the bug with the uncertain write.
   CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 300}));
+}
+
+TEST_CASE("order: the order checker reports a run of reads that is not validated", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = options_of({"--search", "--scenario", "strict-order", "--faults",
+                                   "slow_link", "--nodes", "5", "--replication-factor", "3",
+                                   "--partitions", "8", "--clients", "1", "--time", "12s"});
+  options.plant = "reads: a run ignores its validation";
+  CHECK(seed_that_finds(options, {.checker = "strict-order"}, {.count = 300}));
 }
 
 SimOptions local_reads() {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "base/vector_queue.h"
 #include "cluster/member/contract/local_read.h"
@@ -16,8 +17,7 @@ class ReadBarriers {
  public:
   struct Entry {
     member::ReadBarrier barrier;
-    uint64_t opener = 0;  // the command that was next when the barrier was opened
-    uint64_t end = 0;     // it covers the commands before this one
+    uint64_t end = 0;  // it covers the commands before this one
     uint64_t began_ns = 0;
   };
 
@@ -43,12 +43,26 @@ class ReadBarriers {
   // Returns true if the command arrived before the last clear().
   [[nodiscard]] bool was_held(uint64_t command) const { return command < held_end_; }
 
+  // Notes that a read may have shown a later state of its partition than that of the barriers.
+  void note_newer(PartitionIndex partition, uint64_t input_end) {
+    newer_partition_ = partition;
+    newer_end_ = input_end;
+  }
+
+  // Returns true if the command could show an older state than a read before it. `partition` is
+  // empty if it reads several.
+  [[nodiscard]] bool may_go_back(uint64_t command, std::optional<PartitionIndex> partition) const {
+    return command < newer_end_ && partition != newer_partition_;
+  }
+
  private:
   // Input beyond this many open barriers gets one when its first read is next.
   static constexpr size_t kEntriesMax = 64;
 
   VectorQueue<Entry> entries_;
   uint64_t held_end_ = 0;
+  uint64_t newer_end_ = 0;
+  PartitionIndex newer_partition_{0};
 };
 
 }  // namespace quoris::server

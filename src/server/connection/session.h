@@ -31,6 +31,7 @@
 #include "server/connection/awaiting_replies.h"
 #include "server/connection/client_tracking.h"
 #include "server/connection/read_barriers.h"
+#include "server/connection/read_run.h"
 #include "server/connection/reply_queue.h"
 #include "server/connection/subscriptions.h"
 #include "server/connection/transaction.h"
@@ -240,7 +241,7 @@ class Session final : public StreamHandler, public Caller {
   uint32_t open_writes = 0;
   uint32_t held_messages = 0;
   bool awaits_requests = false;  // its next command waits for the order of its connection
-  bool awaits_barrier = false;   // its next command is a read that waits for a barrier
+  bool awaits_barrier = false;   // its next command is a read that waits for a barrier or its run
   StrictOrder order{};           // as set by CONSISTENCY ORDER, the user or the setting
   bool strict_order = false;     // what `order` means for the command at hand
 
@@ -295,6 +296,8 @@ class Session final : public StreamHandler, public Caller {
 
   // Only ReplicaReader uses these. Null until the first read that may need a barrier.
   std::unique_ptr<ReadBarriers> read_barriers;
+  // Only ReadRuns changes this. Null until the first pipeline that it examines.
+  std::unique_ptr<ReadRun> read_run;
 
   // The buffered commands that server/routing/interleaved_reads.h has examined.
   struct {

@@ -110,9 +110,8 @@ TEST_CASE("local reads: a read sees the transaction before it in its pipeline", 
 }
 
 TEST_CASE("local reads: reads with strict order never go back in time", "[sim][stories]") {
-  tell("reads: strict reads share a barrier", [] {
+  tell("reads: a strict read ignores a newer read before it", [] {
     Fixture f;
-    f.reader.expect("CONSISTENCY ORDER STRICT", "OK");
     return f.read_while_y_lags({"GET x", "GET y"}, [&] { f.write_y_then_x(); }) == "new, new";
   });
 }
@@ -133,7 +132,7 @@ TEST_CASE("local reads: a split read shows a state that has existed", "[sim][sto
 }
 
 TEST_CASE("local reads: with `never`, a split read may show newer changes", "[sim][stories]") {
-  Fixture f({.settings = {{"atomic-multi-key-commands", "never"}}});
+  Fixture f({.settings = {{"atomic-multi-key-commands", "never"}, {"strict-order", "no"}}});
   CHECK(f.read_while_y_lags({"MGET x y"}, [&] { f.write_y_then_x(); }) == "new old");
 }
 

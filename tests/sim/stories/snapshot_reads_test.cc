@@ -48,6 +48,30 @@ TEST_CASE("snapshot reads: a write between two parts repeats the read", "[sim][s
   });
 }
 
+TEST_CASE("snapshot reads: pipelined reads never go back in time", "[sim][stories]") {
+  const std::string pipeline = GENERATE("GET x\nGET y", "MGET x\nMGET y");
+  tell("reads: a run ignores its validation", [&pipeline] {
+    Fixture f;
+    const Hold& part = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+    const size_t end = pipeline.find('\n');
+    f.reader.send_pipeline({pipeline.substr(0, end), pipeline.substr(end + 1)});
+    f.writer.expect("SET y new", "OK");
+    f.writer.expect("SET x new", "OK");
+    f.cluster.release(part);
+    return f.reader.replies() == "new, new";
+  });
+}
+
+TEST_CASE("snapshot reads: pipelined reads take no locks", "[sim][stories]") {
+  Fixture f;
+  f.reader.send_pipeline({"GET x", "MGET y z x", "STRLEN y", "EXISTS x y z", "GETRANGE x 1 2"});
+  CHECK(f.reader.replies() == "old, old nil old, 3, 2, ld");
+  CHECK(f.reader.ask("MGET x y") == "old old");
+  CHECK(f.writer.info_field("transaction_requests") == 0);
+  f.reader.send_pipeline({"GET x", "LLEN y", "GET y"});
+  CHECK(f.reader.replies() == "old, -WRONGTYPE, old");
+}
+
 TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories]") {
   Fixture f;
   f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");

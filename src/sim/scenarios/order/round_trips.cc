@@ -74,8 +74,9 @@ class RoundTripsScenario final : public FaultFreeScenario {
 
   [[nodiscard]] static std::vector<Row> make_rows() {
     const Words set = {"SET", "string:#", "v"};
+    const Words get = {"GET", set[1]};
     const Words mget = {"MGET", set[1], set[1], set[1], set[1], set[1]};
-    return {{"GET", 1.2, 1, {{"GET", set[1]}}},
+    return {{"GET", 1.2, 1, {get}},
             {"MGET of five keys", 1.2, 1, {mget}},
             {"50 x (MGET of two keys, SET)", 15, 50, {{"MGET", set[1], set[1]}, set}, true},
             {"100 SET", 3, 100, {set}},
@@ -93,7 +94,19 @@ class RoundTripsScenario final : public FaultFreeScenario {
              6,
              100,
              {{"LPUSH", "log:#", "v"}, {"LTRIM", "log:=", "0", "9"}}},
-            {"SCAN COUNT 1000", 3, 1, {{"SCAN", "0", "COUNT", "1000"}}}};
+            {"SCAN COUNT 1000", 3, 1, {{"SCAN", "0", "COUNT", "1000"}}},
+            {"16 GET", 3.2, 16, {get}, true},
+            {"16 GET in strict order", 3.2, 1, in_strict_order(16, get), true},
+            {"MGET of five keys in strict order", 3.2, 1, in_strict_order(1, mget), true},
+            {"16 SET", 3, 16, {set}},
+            {"16 SET in strict order", 7, 1, in_strict_order(16, set)}};
+  }
+
+  [[nodiscard]] static std::vector<Words> in_strict_order(size_t repeats, const Words& command) {
+    std::vector<Words> commands = {{"CONSISTENCY", "ORDER", "STRICT"}};
+    commands.insert(commands.end(), repeats, command);
+    commands.push_back({"CONSISTENCY", "ORDER", "DEFAULT"});
+    return commands;
   }
 
   void begin() override {
@@ -161,7 +174,7 @@ void configure_round_trips(SimRng& /*rng*/, SimOptions& options) {
   if (!options.is_given("replication-factor")) options.replication_factor = 3;
   if (!options.is_given("partitions")) options.partitions = 512;
   if (!options.is_given("appendfsync")) options.appendfsync = server::AppendFsync::always;
-  if (!options.is_given("time")) options.time_us = 55 * kUsPerSecond;
+  if (!options.is_given("time")) options.time_us = 70 * kUsPerSecond;
   options.settings = {{"bootstrap-expect", "0"}, {"auto-aof-rewrite-min-size", "64mb"}};
   options.durations.clear();
   options.has_fault_points = options.has_tiny_limits = false;

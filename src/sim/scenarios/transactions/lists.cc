@@ -171,6 +171,12 @@ class TransactionLists final : public TransactionScenario {
       add_filler(rng, pipeline);
     const uint64_t choice = rng.below(100);
     const bool tests_order = variant_ == Variant::strict && worker.index + 1 < kWorkers;
+    if (variant_ == Variant::strict && worker.is_reader() && choice < 70) {
+      for (size_t list = 0; list < round.keys.size(); ++list) {
+        add_command(worker, round, draw_step(rng, round, list, false), pipeline);
+      }
+      return;
+    }
     if (choice < 30 || (tests_order && rng.chance(500))) {
       for (uint64_t left = rng.between(1, tests_order ? 4 : 2); left > 0; --left) {
         const size_t list = rng.below(round.keys.size());
