@@ -311,6 +311,7 @@ void ConnectionOrder::note_unsettled(uint64_t connection, PartitionIndex partiti
   if (rank != WriteRank::none && (unsettled.rank == WriteRank::none || rank < unsettled.rank)) {
     unsettled.rank = rank;
   }
+  unsettled.has_uncertain_write = unsettled.has_uncertain_write || rank != WriteRank::none;
   unsettled.noted_us = 0;
   unsettled.is_foreign = false;
   unsettled.probe = 0;  // a probe in flight is ahead of this write
@@ -337,7 +338,9 @@ bool ConnectionOrder::must_follow(const OrderedWork& work, PartitionIndex partit
   // Within one lane, a cancellation or a hint is sent ahead of the next request.
   if (work.kind == Work::transaction) return partition != sequencer();
   if (work.is_for_partition() && work.partition == partition) return false;
-  if (partition == sequencer() || work.order.is_strict || work.order.is_fence) return true;
+  if (partition == sequencer() || work.order.is_fence) return true;
+  // A client that stores a hint has chosen to go on while that partition is away.
+  if (work.order.is_strict) return unsettled.has_uncertain_write;
   return unsettled.rank != WriteRank::none && unsettled.rank < work.order.rank &&
          !QUORIS_PLANTED("order: a write overtakes an uncertain write of a lower rank");
 }

@@ -122,7 +122,8 @@ class ConnectionOrder {
     uint64_t noted_us = 0;             // set by prune()
     uint64_t probe = 0;                // the id of the probe in flight
     bool has_probe_failed = false;
-    bool is_foreign = false;  // the uncertain write is another connection's
+    bool has_uncertain_write = false;  // and not only hints
+    bool is_foreign = false;           // the uncertain write is another connection's
   };
 
   struct Connection {

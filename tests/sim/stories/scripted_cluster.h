@@ -83,6 +83,11 @@ struct Setup {
   bool coalesces_ticks = false;
 };
 
+[[nodiscard]] inline Setup with_relaxed_order(Setup setup = {}) {
+  setup.settings.emplace_back("strict-order", "no");
+  return setup;
+}
+
 class ScriptedCluster;
 
 class Connection {

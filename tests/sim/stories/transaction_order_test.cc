@@ -43,6 +43,14 @@ TEST_CASE("transaction order: a transaction waits for an earlier hint", "[sim][s
   });
 }
 
+TEST_CASE("transaction order: other partitions are served while a hint waits", "[sim][stories]") {
+  ScriptedCluster cluster({.needs_hints = true});
+  Connection& client = cluster.connect();
+  cluster.hold<data::Hint>(kCoordinator, {kPrimaryX});
+  client.expect("CONSISTENCY ANY SET x 1", "OK");
+  CHECK(client.ask("INCR y") == "1");
+}
+
 TEST_CASE("transaction order: an uncertain write does not overwrite a later transaction",
           "[sim][stories]") {
   tell("transactions: hints and uncertain writes are not awaited", [] {
@@ -111,7 +119,7 @@ TEST_CASE("transaction order: any connection's read settles a command that has j
 TEST_CASE("write ranks: a delete waits for a plain write that follows another delete",
           "[sim][stories]") {
   tell("order: a write has only its inherited rank", [] {
-    ScriptedCluster cluster;
+    ScriptedCluster cluster(with_relaxed_order());
     Connection& other = cluster.connect(kSequencer);
     other.expect("SET y locked", "OK");
     const Hold& result = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
@@ -194,7 +202,7 @@ TEST_CASE("transaction order: a script returns after 16 calls in a row have stay
 TEST_CASE("transaction order: other partitions wait for a script that has returned",
           "[sim][stories]") {
   tell("order: other lanes overtake a returned script", [] {
-    RedirectedScript f;
+    RedirectedScript f(kCoordinator, with_relaxed_order());
     REQUIRE(f.sequenced(17) == 16);
     const Hold& script = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
     f.client.send_pipeline({kCrossingCall, "GET y"});
@@ -206,7 +214,7 @@ TEST_CASE("transaction order: other partitions wait for a script that has return
 TEST_CASE("transaction order: a script that has returned waits for other partitions",
           "[sim][stories]") {
   tell("order: a returned script overtakes other lanes", [] {
-    RedirectedScript f;
+    RedirectedScript f(kCoordinator, with_relaxed_order());
     REQUIRE(f.sequenced(17) == 16);
     const Hold& push = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryY});
     f.client.send_pipeline({"RPUSH {y}list a", kStayingCall});
