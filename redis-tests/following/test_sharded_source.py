@@ -67,7 +67,8 @@ class FollowedShards(FollowingTest):
             self.assert_same(redis, nodes[0])
         self.assertEqual(full_syncs(nodes), copies)
 
-        # A swap that is too large for a transaction still works.
+        # With relaxed order, a swap that is too large for a transaction still works.
+        call(nodes[1], "CONFIG", "SET", "strict-order", "no")
         for node in nodes:
             call(node, "CONFIG", "SET", "transaction-size-limit", "1mb")
         for key in "abc":

@@ -94,6 +94,7 @@ class Exporting(BankTest):
         with nodes[0].client() as client:
             client.call("DEL", *[f"filler:{number}" for number in range(0, LARGE_VALUES, 3)])
             client.call("SET", "filler:later", "x")
+            client.call("CONSISTENCY", "ORDER", "RELAXED")  # the database is large
             client.call("SWAPDB", 0, 1)
             client.call("FLUSHALL")
         self.assertIsNone(self.read_export(export))

@@ -198,7 +198,7 @@ TEST_CASE("bundles: only the replicas are asked to confirm their reads", "[sim][
 
 TEST_CASE("bundles: consecutive commands of one slot share a request", "[sim][stories]") {
   tell("bundles: a command of another slot joins", [] {
-    ScriptedCluster cluster;
+    ScriptedCluster cluster(with_relaxed_order());
     Connection& client = cluster.connect();
     client.send_pipeline({"SADD {x}s a", "LPUSH {x}l a", "ZADD {x}z 1 a", "XADD x 1-1 f 1",
                           "LLEN {x}l", "DEL x", "INCR y", "INCR y"});
@@ -210,7 +210,7 @@ TEST_CASE("bundles: consecutive commands of one slot share a request", "[sim][st
 
 // Returns true if the pipeline's push to {x}l waits for its write of y, and its write of x doesn't.
 bool is_only_the_push_held(const std::vector<std::string>& pipeline) {
-  ScriptedCluster cluster;
+  ScriptedCluster cluster(with_relaxed_order());
   Connection& client = cluster.connect();
   Connection& other = cluster.connect(kPrimaryX);
   const Hold& write = cluster.hold<data::Request>(kCoordinator, {kPrimaryY});

@@ -177,7 +177,7 @@ TEST_CASE("segments: close-on-uncertain sends the earlier replies first", "[sim]
 
 TEST_CASE("segments: a later write waits for a segment's writes of a lower rank",
           "[sim][stories]") {
-  ScriptedCluster cluster(with_separate_changes());
+  ScriptedCluster cluster(with_relaxed_order(with_separate_changes()));
   Connection& client = cluster.connect(kPrimaryX);
   const Hold& change = hold_marked_change(cluster);
   client.send_pipeline({"RPUSH a job", "SET x held", "RPUSH a job", "RPUSH y job"});
@@ -189,7 +189,7 @@ TEST_CASE("segments: a later write waits for a segment's writes of a lower rank"
 
 TEST_CASE("segments: an appended write waits for lower ranks in other partitions",
           "[sim][stories]") {
-  ScriptedCluster cluster;
+  ScriptedCluster cluster(with_relaxed_order());
   Connection& client = cluster.connect(kPrimaryX);
   const Hold& change = cluster.hold<data::Change>(kPrimaryY, kReplicas);
   client.send_pipeline({"SET y 1", "INCR x", "INCR x", "RPUSH a job", "INCR x", "LLEN a"});

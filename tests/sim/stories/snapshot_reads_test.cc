@@ -74,6 +74,7 @@ TEST_CASE("snapshot reads: pipelined reads take no locks", "[sim][stories]") {
 
 TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories]") {
   Fixture f;
+  f.reader.expect("CONSISTENCY ORDER RELAXED", "OK");
   f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");
   const auto write_y = [&] { f.writer.expect("SET y new", "OK"); };
   CHECK(f.read_around(write_y, GENERATE("MGET x y", "MGET x y x")).starts_with("new old"));
