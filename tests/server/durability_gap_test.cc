@@ -6,6 +6,7 @@
 #include <set>
 
 #include "persistence/check.h"
+#include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 
 namespace quoris::server::durability_gap_test {
@@ -422,6 +423,27 @@ TEST_CASE("durability: a start that fails after loading serves no client", "[dur
   // The loop still finishes its turn before the process ends.
   CHECK(machine.node().runtime().is_sealed());
   CHECK(machine.connect().handler == nullptr);
+}
+
+TEST_CASE("durability: without a log, no write is acknowledged behind the final snapshot",
+          "[durability]") {
+  fails_with("server: writes go on after the final snapshot");
+  Machine machine;
+  machine.disk().set_latency_us(5'000);
+  REQUIRE(machine.start("no"));
+  auto client = machine.connect();
+  REQUIRE(machine.ask(client, {"RPUSH", "list", "x"}) == ":1\r\n");
+  machine.node().shutdown({.save = true}, [] {});
+  size_t acknowledged = 1;
+  for (int ms = 0; ms < 3'000 && machine.edge().stopped_with != 0; ++ms) {
+    if (ms < 100) machine.send(client, {"RPUSH", "list", "x"});
+    machine.advance_ms(1);
+    acknowledged += static_cast<size_t>(std::ranges::count(client.received(), ':'));
+  }
+  REQUIRE(machine.edge().stopped_with == 0);
+  machine.kill();
+  REQUIRE(machine.start("no"));
+  CHECK(machine.ask({"LLEN", "list"}) == fmt::format(":{}\r\n", acknowledged));
 }
 
 }  // namespace quoris::server::durability_gap_test

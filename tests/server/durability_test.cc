@@ -7,7 +7,6 @@
 #include "persistence/check.h"
 #include "persistence/log_files.h"
 #include "persistence/paths.h"
-#include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 
 namespace quoris::server::durability_test {
@@ -791,27 +790,6 @@ TEST_CASE(
   machine.advance_ms(5'000);
   CHECK(told == 2);
   CHECK(machine.edge().stopped_with == 0);
-}
-
-TEST_CASE("durability: without a log, no write is acknowledged behind the final snapshot",
-          "[durability]") {
-  fails_with("server: writes go on after the final snapshot");
-  Machine machine;
-  machine.set("appendonly", "no");
-  REQUIRE(machine.start());
-  auto client = machine.connect();
-  REQUIRE(machine.ask(client, {"RPUSH", "list", "x"}) == ":1\r\n");
-  machine.node().shutdown({.save = true}, [] {});
-  size_t acknowledged = 1;
-  for (int ms = 0; ms < 3'000 && machine.edge().stopped_with != 0; ++ms) {
-    if (ms < 100) machine.send(client, {"RPUSH", "list", "x"});
-    machine.advance_ms(1);
-    acknowledged += static_cast<size_t>(std::ranges::count(client.received(), ':'));
-  }
-  REQUIRE(machine.edge().stopped_with == 0);
-  machine.kill();
-  REQUIRE(machine.start());
-  CHECK(machine.ask({"LLEN", "list"}) == fmt::format(":{}\r\n", acknowledged));
 }
 
 }  // namespace quoris::server::durability_test

@@ -110,7 +110,7 @@ TEST_CASE("transaction guard: what can't be undone waits for what can abort", "[
 TEST_CASE("transaction guard: an abort restores the functions", "[guard]") {
   SmallNode small;
   constexpr std::string_view kLoad =
-      R"lua(FUNCTION LOAD "#!lua name=a\nredis.register_function('f', function() return 7 end)")lua";
+      R"x(FUNCTION LOAD "#!lua name=a\nredis.register_function('f', function() return 7 end)")x";
   CHECK(small.exec({kLoad, kTooLarge}) == kAborted);
   CHECK(small.client.ask({"FUNCTION", "LIST"}) == "*0\r\n");
   CHECK(small.exec({kLoad, "FCALL f 0"}) == "*2\r\n$1\r\na\r\n:7\r\n");
