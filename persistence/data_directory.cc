@@ -121,6 +121,12 @@ Status DataDirectory::confirm() {
   return write(std::move(marked));
 }
 
+Status DataDirectory::adopt(Manifest manifest) {
+  Status written = write_manifest(disk_, path_, manifest);
+  if (written) manifest_ = std::move(manifest);
+  return written;
+}
+
 Status DataDirectory::keep_locked() {
   if (lock_->is_effective()) return ok();
   auto lock = disk_.lock(path_);

@@ -51,6 +51,9 @@ class DataDirectory {
 
   [[nodiscard]] const Manifest& manifest() const { return manifest_; }
 
+  // Writes the manifest that recovery is to use. Blocks. REQUIRES: recovery has not begun.
+  [[nodiscard]] Status adopt(Manifest manifest);
+
   [[nodiscard]] store::Version ceiling() const { return ceiling_; }
 
   [[nodiscard]] bool is_new() const { return is_new_; }

@@ -35,6 +35,7 @@
 #include "persistence/paths.h"
 #include "program/client_edge.h"
 #include "program/entry.h"
+#include "program/redis_files.h"
 #include "program/server.h"
 #include "program/standalone_files.h"
 #include "program/tls_defaults.h"
@@ -192,6 +193,7 @@ Status check_directory(const server::Settings& settings) {
   if (!loop) return loop.error();
   net::UvDisk disk(**loop);
   const server::SettingValues& values = settings.values();
+  if (Status files = program::check_redis_files(disk, settings); !files) return files;
   const bool has_directory =
       net::exists(values.data_dir) && !program::sets_standalone_aside(disk, values);
   return program::ClusterEdge::check(disk, settings, has_directory);

@@ -323,18 +323,6 @@ class Settings(unittest.TestCase):
         self.assertTrue(client.ask("SAVE").is_error)
         self.assertEqual(client.call("CONFIG", "SET", "loglevel", "debug"), b"OK")
 
-    def test_a_directory_of_redis_is_named(self):
-        for name in ("dump.rdb", "appendonly.aof"):
-            server = self.start("--dir", self.folder.name)
-            self.assertNotIn("found Redis's", server.output())
-            server.stop()
-            other = os.path.join(self.folder.name, name + ".d")
-            os.mkdir(other)
-            with open(os.path.join(other, name), "wb") as file:
-                file.write(b"REDIS0010")
-            server = self.start("--dir", other)
-            self.assertIn(f"found Redis's {name} in the data directory", server.output())
-
     def test_a_number_is_no_config_file(self):
         self.assert_start_fails("config file 7311: ", "7311")
         self.assert_start_fails("--port 7311", "7311")

@@ -22,6 +22,7 @@
 #include "net/files.h"
 #include "net/sockets.h"
 #include "persistence/manifest.h"
+#include "program/redis_files.h"
 #include "program/standalone_files.h"
 #include "program/tls_defaults.h"
 #include "server/settings/client_port.h"
@@ -187,6 +188,7 @@ Status Server::start() {
   if (Status status = find_paths(); !status) return status;
   if (Status status = server::load_users(settings_, &net::read_file); !status) return status;
   if (Status status = set_aside_empty_standalone(*disk_, values(), *sink_); !status) return status;
+  if (Status status = refuse_redis_files_of_member(*disk_, settings_); !status) return status;
   if (has_tls_defaults) {
     if (Status status = keep_tls_defaults(*disk_, values().data_dir); !status) return status;
   }
@@ -215,6 +217,9 @@ Status Server::start() {
   // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.
   if (!keeps_nothing(values())) disk_->submit([] { return ok(); }, [](const Status&) {});
   set_busy(true);
+  // This comes after listen(), which fails while Redis still runs and may change its files.
+  if (Status status = convert_redis_files(*node_, directory_.get(), [this] { breathe(); }); !status)
+    return status;
   node_->start();
   if (cluster_) cluster_->start();
   return ok();
@@ -526,21 +531,6 @@ void Server::announce() {
               values().appendonly ? "writes are saved in the append-only log"
                                   : "appendonly is off, so writes that are not in a snapshot are "
                                     "lost when the server stops");
-  warn_of_redis_files();
-}
-
-// People who move from Redis may expect to find the keys of that directory.
-void Server::warn_of_redis_files() {
-  const Result<bool> has_run = has_log_or_snapshot(*disk_, values().data_dir);
-  if (!has_run || *has_run) return;
-  for (const char* name : {"dump.rdb", "appendonlydir", "appendonly.aof"}) {
-    if (!net::exists(fmt::format("{}/{}", values().data_dir, name))) continue;
-    log().write(LogLevel::warning,
-                "found Redis's {} in the data directory; it is not loaded or changed, and the "
-                "server starts empty. To load it, run `quoris import {} --to 127.0.0.1:{}`",
-                name, values().data_dir, server::client_port(values()));
-    return;
-  }
 }
 
 // --- the cluster --------------------------------------------------------------------------------

@@ -106,7 +106,6 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   [[nodiscard]] Status reload_tls();
   void schedule_tls_reload();
   void announce();
-  void warn_of_redis_files();
   void remove_made_directories();
   [[nodiscard]] bool has_service_manager() const;
   void tell_service_manager(std::string_view news);

@@ -35,7 +35,7 @@ fail with one message each and exit status 1; an unknown environment variable is
 `quoris check-config path/quoris.conf` validates the settings without starting the server.
 
 Settings have the same names and values as in Redis and Valkey. Their settings without effect here
-(`rdbcompression`, `dbfilename`) are listed in one warning. Those that cannot safely be ignored
+(`rdbcompression`, `dynamic-hz`) are listed in one warning. Those that cannot safely be ignored
 (`loadmodule`, `cluster-enabled`) make startup fail, unless they are off (`cluster-enabled no`).
 
 Some settings are stored in the cluster map. `CONFIG SET` changes them, one at a time, for all nodes
