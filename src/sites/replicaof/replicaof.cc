@@ -95,7 +95,7 @@ bool Replicaof::has_never_synced() const {
   const bool has_followed = runtime_.cluster() == nullptr
                                 ? journal.status().header.is_following
                                 : journal.is_on() && journal.map_generation() == 0;
-  if (has_followed) return false;
+  if (has_followed || !source_->handover_id.empty()) return false;
   const SourceStatus link = status();
   const bool is_new =
       source_->is_unconfirmed || source_->may_replace || link.replication_id.empty();
