@@ -153,7 +153,6 @@ class Trouble(DurableTest):
             self.assertIn(reply.value.split(b" ")[0], (b"UNCERTAIN", b"MISCONF"))
             self.assertEqual(client.read().value, b"OK")
         self.assertLess(time.monotonic() - start, 10)
-        self.power.heal()  # else the server doesn't stop
 
     @unittest.skipIf(quoris_is_oracle(), "Redis ends here")
     def test_syncs_that_fail_under_always(self):

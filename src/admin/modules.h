@@ -20,6 +20,8 @@ class NodeControl {
     std::optional<bool> save;  // a last snapshot; unset: if there are `save` points
     bool force = false;        // also if the disk fails
     bool now = false;          // clients and other nodes are not waited for
+    // As `force`, unless memory has the only copy of some data, and the disk merely lacks space.
+    bool is_signal = false;
   };
 
   virtual ~NodeControl() = default;

@@ -140,6 +140,7 @@ class Node final : public TurnHandler,
   void say_good_bye();
   void end();
   void seal();
+  void stop_if_log_fails();
   // Everything that the loop does ends with it: turns and timers alike.
   void note_turn();
   void tick();  // `hz` times a second: rates, timeouts, memory peak

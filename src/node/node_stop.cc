@@ -40,7 +40,8 @@ void Node::save_and_leave(const Shutdown& how) {
   if (durability.directory() == nullptr || !durability.is_ready()) return leave(how.now);
   if (!runtime_.knows_copies()) return leave(how.now);
   const bool disk_fails = durability.log_fails();
-  if (disk_fails && !how.force && how.save.value_or(true)) {
+  const bool is_signal = how.is_signal && !QUORIS_PLANTED("server: a failed disk cancels SIGTERM");
+  if (disk_fails && !how.force && !is_signal && how.save.value_or(true)) {
     runtime_.log().write(
         LogLevel::warning,
         "shutdown cancelled: the disk is not writable, so the final snapshot can't be saved. Fix "
@@ -60,8 +61,11 @@ void Node::save_and_leave(const Shutdown& how) {
       !QUORIS_PLANTED("server: writes go on after the final snapshot")) {
     runtime_.gate().set(GateReason::final_sync, true);
   }
-  auto saved = [this, how](const Error* error) {
-    const bool may_fail = how.force || !how.save.value_or(true);
+  const bool is_only_copy = runtime_.cluster() == nullptr &&
+                            (!runtime_.values().appendonly || durability.saving().has_log_gap());
+  auto saved = [this, how, is_signal, is_only_copy](const Error* error) {
+    const bool awaits_space = is_only_copy && error != nullptr && error->code == Errc::no_space;
+    const bool may_fail = how.force || !how.save.value_or(true) || (is_signal && !awaits_space);
     if (!abort_stop_ && (error == nullptr || may_fail)) return leave(how.now);
     runtime_.log().write(
         LogLevel::warning, "{}",
@@ -162,12 +166,27 @@ void Node::end() {
   seal();
 }
 
+// The last fsync may be the first one to fail, and the log would retry it for ever.
+void Node::stop_if_log_fails() {
+  constexpr uint64_t kLastSyncRetryUs = 3'000'000;
+  if (QUORIS_PLANTED("server: a stop retries its last fsync for ever")) return;
+  static_cast<void>(runtime_.env().timers.schedule(kLastSyncRetryUs, [this] {
+    const persistence::AppendLog* const log = storage_.durability().log();
+    if (log == nullptr || !log->has_failed()) return stop_if_log_fails();
+    runtime_.log().write(LogLevel::warning,
+                         "stopping although the append-only log cannot be fsynced, so the next "
+                         "start will recover as after a crash. Check the disk");
+    runtime_.edge().stop(0);
+  }));
+}
+
 // From then on nothing changes: what there is becomes durable. Never within a command.
 void Node::seal() {
   static_cast<void>(runtime_.env().timers.schedule(0, [this] {
     runtime_.refresh_time();
     runtime_.enter(StopPhase::sealed);
     storage_.outbox().end_turn();
+    stop_if_log_fails();
     const auto finish = [this] {
       storage_.durability().finish([this] {
         GraphCacheFile& graphs = storage_.durability().graph_cache();

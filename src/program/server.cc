@@ -331,7 +331,7 @@ Status Server::watch_signals() {
                 signal == SIGINT ? "SIGINT" : "SIGTERM");
     set_busy(true);
     has_stop_signal_ = true;
-    node_->shutdown({}, [this] {
+    node_->shutdown({.save = {}, .is_signal = true}, [this] {
       has_stop_signal_ = false;
       net::Signals::stop_is_off();
       set_busy(false);

@@ -434,10 +434,12 @@ void Saving::conclude(const Error* error) {
 
 // The log beside a snapshot isn't wanted by itself, so nobody waits for it: were it waited for
 // while it can't be written, or is slower than the writers, it would grow without end and nobody
-// would hear that nothing is saved.
+// would hear that nothing is saved. A stop doesn't wait for a failed log either.
 void Saving::give_up_if_stuck() {
-  if (!is_running() || is_publishing() || runtime_.values().appendonly) return;
-  if (durability_.log() == nullptr || durability_.log()->accepts()) return;
+  const persistence::AppendLog* const log = durability_.log();
+  if (!is_running() || is_publishing() || log == nullptr || log->accepts()) return;
+  const bool holds_up_stop = runtime_.is_stopping() && log->has_failed() && durability_.log_fails();
+  if (runtime_.values().appendonly && !holds_up_stop) return;
   writer_.reset();
   const Error error{
       Errc::io,
