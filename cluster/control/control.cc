@@ -263,7 +263,8 @@ void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query)
                                               .leader = leader(),
                                               .has_lease = leases_.left_us() > 0,
                                               .behind = status_.counts().behind,
-                                              .down_us = down_us},
+                                              .down_us = down_us,
+                                              .is_loading = status_.must_load_first()},
                                              query);
   if (verdict.change) propose(*verdict.change, [](const ProposalResult& /*result*/) {});
   static_cast<void>(bus::Channel<ControlMessages>(links_).send(from.peer, verdict.answer));
@@ -365,10 +366,8 @@ void Control::do_what_is_due() {
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
   if (phase_ == Phase::joining && joining_due_us() <= now) {
-    if (is_quarantined() && quarantine_->run()) {
-      restart(StartMode::Kind::normal,
-              fmt::format("it moves its files to {}/{}, and rejoins as a new node", self_.directory,
-                          kSetAsideName));
+    if (const auto why = is_quarantined() ? quarantine_->run() : std::nullopt) {
+      restart(StartMode::Kind::normal, *why);
     }
     advance_bootstrap([this] { return bootstrap_.ask_seeds(*storage_); });
   }

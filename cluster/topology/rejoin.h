@@ -17,4 +17,10 @@ namespace quoris::topology {
 [[nodiscard]] std::optional<SetSetting> mark_rejoin_blocked(const ClusterMap& map,
                                                             const Member& member);
 
+// The member is in quarantine or has rejoined, so it will never report the replicas that it had.
+[[nodiscard]] inline bool has_unusable_files(const ClusterMap& map, const Member& member) {
+  return member.state == MemberState::down &&
+         (is_rejoining(map, member) || is_rejoin_blocked(map, member));
+}
+
 }  // namespace quoris::topology

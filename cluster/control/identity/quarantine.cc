@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/control/bootstrap/start_decision.h"
 #include "cluster/control/identity/fork_alarm.h"
+#include "cluster/control/identity/rejoin_judge.h"
 #include "cluster/control/identity/set_aside.h"
 
 namespace quoris::control {
@@ -18,6 +19,9 @@ namespace {
 constexpr uint64_t kRejoinRoundUs = 500'000;
 // Keeps a disk that damages every file from causing one resync after another.
 constexpr uint64_t kRejoinIntervalS = 3'600;
+// Longer: a cluster with two damaged nodes is down for longer. Shorter: a node gives up its data
+// files when an intact peer is merely late, and could have confirmed a rejoin.
+constexpr unsigned kLeaderlessRoundsMax = 15'000'000 / kRejoinRoundUs;
 constexpr size_t kRejoinContactsMax = size_t{2} * topology::kNodeNumberMax;
 
 std::string_view quarantine_cause(StartMode::Kind kind) {
@@ -50,6 +54,9 @@ Status Quarantine::load(const StartConfig& config) {
                  (!self_.host.empty() && own.host != self_.host);
   }
   cause_ = config.mode.kind;
+  if (cause_ == StartMode::Kind::damaged && !has_moved_) {
+    intact_map_ = map_with_intact_vote(disk, self_.directory, stored_.number);
+  }
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
   if (QUORIS_PLANTED("restore: a diverged node rejoins")) cause_ = StartMode::Kind::outdated;
   if (cause_ == StartMode::Kind::diverged) {
@@ -73,14 +80,27 @@ Status Quarantine::load(const StartConfig& config) {
   return ok();
 }
 
-bool Quarantine::run() {
+std::optional<std::string> Quarantine::run() {
   due_us_ = context_.now_us() + kRejoinRoundUs;
   if (cause_ != StartMode::Kind::diverged) {
     std::string obstacle = cluster_obstacle();
     if (obstacle.empty()) {
       const Status committed = commit();
-      if (committed) return true;
+      if (committed) {
+        return fmt::format("it moves its files to {}/{}, and rejoins as a new node",
+                           self_.directory, kSetAsideName);
+      }
       obstacle = committed.error().message;
+    }
+    leaderless_rounds_ = is_vote_missed() ? leaderless_rounds_ + 1 : 0;
+    if (leaderless_rounds_ >= kLeaderlessRoundsMax) {
+      const Result<std::string> aside = set_data_aside(context_.env.disk, self_.directory);
+      if (aside) {
+        return fmt::format(
+            "the cluster needs its vote, so it has moved its damaged data to {}, and refills",
+            *aside);
+      }
+      obstacle = aside.error().message;
     }
     report(obstacle);
   }
@@ -91,7 +111,28 @@ bool Quarantine::run() {
     if (!link.began_here) continue;
     static_cast<void>(bus::Channel<ControlMessages>(links_).send(link.peer, query_));
   }
-  return false;
+  return std::nullopt;
+}
+
+// Returns true if no member has a leader, and each partition of this node has a replica at one that
+// answers. A member that this node has last seen down may lack any number of writes.
+bool Quarantine::is_vote_missed() const {
+  const auto has_leader = [](const auto& answer) { return !answer.second.witnesses.empty(); };
+  if (!intact_map_ || answers_.empty() || std::ranges::any_of(answers_, has_leader) ||
+      intact_map_->get(topology::kOnDataLossSetting) == "wait" ||
+      QUORIS_PLANTED("identity: damaged data takes away a vote")) {
+    return false;
+  }
+  const auto is_intact = [this](NodeNumber node) {
+    const auto answer = answers_.find(node);
+    return answer != answers_.end() && answer->second.obstacle == kNoMajorityObstacle &&
+           (is_serving(*intact_map_->find(node)) ||
+            QUORIS_PLANTED("identity: a stale replica replaces damaged data"));
+  };
+  return std::ranges::all_of(intact_map_->partitions, [&](const topology::Partition& partition) {
+    return !topology::contains(partition.replicas, stored_.number) ||
+           std::ranges::any_of(partition.replicas, is_intact);
+  });
 }
 
 std::string Quarantine::cluster_obstacle() const {

@@ -64,7 +64,7 @@ RejoinVerdict judge_rejoin(const topology::ClusterMap& map, const RejoinWitness&
   RejoinVerdict verdict{.answer = {.round = query.round, .map_version = map.version}};
   std::string& obstacle = verdict.answer.obstacle;
   if (!witness.has_lease || map.find(witness.leader) == nullptr) {
-    obstacle = "the other nodes have no majority";
+    obstacle = witness.is_loading ? "the other nodes are loading their data" : kNoMajorityObstacle;
     return verdict;
   }
   std::set<NodeNumber> witnesses{witness.leader};
@@ -80,7 +80,8 @@ RejoinVerdict judge_rejoin(const topology::ClusterMap& map, const RejoinWitness&
   if (!obstacle.empty()) return verdict;
   obstacle = data_obstacle(map, witness);
   const topology::Member* const member = map.find_name(query.name);
-  if (member != nullptr && witness.number == witness.leader && !has_live_majorities(map)) {
+  const bool is_blocked = !has_live_majorities(map) || !witness.behind.has_majorities;
+  if (member != nullptr && witness.number == witness.leader && is_blocked) {
     verdict.change = topology::mark_rejoin_blocked(map, *member);
   }
   if (!obstacle.empty() || member == nullptr || topology::is_rejoining(map, *member) ||

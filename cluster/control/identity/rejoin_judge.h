@@ -6,6 +6,9 @@
 
 namespace quoris::control {
 
+// The answer of a member that has loaded its data, but has no leader. Receivers compare this text.
+inline constexpr const char* kNoMajorityObstacle = "the other nodes have no majority";
+
 // The state of the member that is asked.
 struct RejoinWitness {
   NodeNumber number{0};
@@ -13,6 +16,7 @@ struct RejoinWitness {
   bool has_lease = false;
   Behind behind{};
   uint64_t down_us = 0;  // for how long it has seen the asking node's member down
+  bool is_loading = false;
 };
 
 struct RejoinVerdict {

@@ -30,6 +30,29 @@ bool is_member_state(std::string_view name) {
          name == departure_marker_name(DepartureMarker::outdated);
 }
 
+// These make the node a voter, and keep its versions from going back.
+constexpr auto kVoterFiles = std::to_array<std::string_view>(
+    {kNodeFileName, persistence::kIdentityName, persistence::kCeilingName, raft::kStateName,
+     raft::kLogName, raft::kSnapshotName});
+
+bool is_data_file(std::string_view name) {
+  if (name.starts_with("quoris.")) return name == persistence::kManifestName;
+  return is_member_state(name) && !name.starts_with("raft-");
+}
+
+// Named as by `quoris check --repair`. No rejoin deletes it, because it may hold lost writes.
+Result<std::string> make_damaged_directory(Disk& disk, const std::string& directory) {
+  for (unsigned number = 1;; ++number) {
+    std::string path = persistence::join(directory, fmt::format("damaged-{}", number));
+    const auto names = disk.list(path);
+    if (!names && names.error().code != Errc::not_found) return names.error();
+    // An attempt that has failed before it moved anything leaves no second directory.
+    if (names && std::ranges::any_of(*names, is_data_file)) continue;
+    if (Status made = disk.make_directory(path); !made) return made.error();
+    return path;
+  }
+}
+
 Result<std::vector<std::string>> list_member_state(Disk& disk, const std::string& directory) {
   Result<std::vector<std::string>> names = disk.list(directory);
   if (names) std::erase_if(*names, [](const std::string& name) { return !is_member_state(name); });
@@ -129,6 +152,45 @@ std::optional<topology::ClusterMap> readable_map(Disk& disk, const std::string& 
   std::optional<topology::ClusterMap> map = map_in_raft_files(disk, directory, short_log);
   if (map && map->find(self) == nullptr) map.reset();
   return map;
+}
+
+std::optional<topology::ClusterMap> map_with_intact_vote(Disk& disk, const std::string& directory,
+                                                         NodeNumber self) {
+  std::optional<topology::ClusterMap> map =
+      readable_map(disk, directory, self, raft::ShortLog::refused);
+  const Result<persistence::Identity> identity = persistence::read_identity(disk, directory);
+  const bool is_intact = map && map->shares_data() && !map->is_merging() && identity &&
+                         identity->node_id == map->find(self)->identity &&
+                         persistence::read_ceiling(disk, directory);
+  return is_intact ? map : std::nullopt;
+}
+
+Result<std::string> set_data_aside(Disk& disk, const std::string& directory) {
+  Result<std::string> aside = make_damaged_directory(disk, directory);
+  if (!aside) return aside;
+  for (const std::string_view name : kVoterFiles) {
+    const Result<std::string> bytes = raft::read_file(disk, persistence::join(directory, name));
+    if (!bytes && bytes.error().code == Errc::not_found) continue;
+    if (!bytes) return bytes.error();
+    if (const auto copy = raft::replace_file(disk, *aside, name, *bytes); !copy) return copy.error();
+  }
+  // From here on, a start takes whatever is left of the log for incomplete.
+  Result<persistence::Identity> identity = persistence::read_identity(disk, directory);
+  if (!identity) return identity.error();
+  identity->clean_end.reset();
+  identity->durable_end = persistence::LogPosition{0};
+  identity->awaited = persistence::Awaited::nothing;
+  if (Status written = write_identity(disk, directory, *identity); !written) return written.error();
+  const auto names = disk.list(directory);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    if (!is_data_file(name)) continue;
+    Status moved = disk.rename(persistence::join(directory, name), persistence::join(*aside, name));
+    if (!moved) return moved.error();
+  }
+  if (Status synced = disk.sync_directory(*aside); !synced) return synced.error();
+  if (Status synced = disk.sync_directory(directory); !synced) return synced.error();
+  return aside;
 }
 
 std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk, const std::string& directory) {

@@ -31,6 +31,15 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
                                                                NodeNumber self,
                                                                raft::ShortLog short_log);
 
+// Like readable_map(), but also nothing unless the node could vote again without its data files.
+[[nodiscard]] std::optional<topology::ClusterMap> map_with_intact_vote(Disk& disk,
+                                                                       const std::string& directory,
+                                                                       NodeNumber self);
+
+// Moves the log and the snapshots to a new subdirectory, with copies of the other files, and returns
+// its path. The next start finds a member that has lost its replicas, also after a crash in between.
+[[nodiscard]] Result<std::string> set_data_aside(Disk& disk, const std::string& directory);
+
 // The last map of a node that is in quarantine, or has left it and has yet to be admitted.
 [[nodiscard]] std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk,
                                                                     const std::string& directory);

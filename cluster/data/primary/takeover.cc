@@ -12,6 +12,7 @@
 #include "cluster/data/primary/progress.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/rejoin.h"
 
 namespace quoris::data {
 
@@ -108,6 +109,9 @@ void Takeover::decide() {
     take(choice);
   } else if (choice.answered >= needed || can_skip_removed(choice)) {
     choose_the_rest(choice.lacking);
+  } else if (const size_t unusable = unusable_replicas(); unusable > 0) {
+    QUORIS_REACHED("data: a takeover skips a node in quarantine");
+    choose_the_rest(choice.lacking + unusable);
   }
 }
 
@@ -186,6 +190,22 @@ bool Takeover::waits_for_missing() {
 bool Takeover::can_skip_removed(const Choice& choice) const {
   const size_t replicas = entry_.replicas.size();
   return choice.answered + choice.removed == replicas && 2 * choice.sure >= replicas;
+}
+
+// A node in quarantine waits for this takeover, so the takeover must not wait for it. Returns the
+// number of such replicas if they are a minority, all others have answered, and one has a position.
+size_t Takeover::unusable_replicas() const {
+  size_t unusable = 0;
+  for (const NodeNumber node : entry_.replicas) {
+    if (node == context_.self() || position_reports_.contains(node)) continue;
+    const topology::Member* const member = context_.map().find(node);
+    if (member == nullptr || !topology::has_unusable_files(context_.map(), *member)) return 0;
+    ++unusable;
+  }
+  const bool is_minority = 2 * unusable < entry_.replicas.size() ||
+                           QUORIS_PLANTED("loss: a takeover skips a majority in quarantine");
+  if (QUORIS_PLANTED("loss: a takeover waits for a node in quarantine")) return 0;
+  return is_minority && choose(true).best != NodeNumber{0} ? unusable : 0;
 }
 
 bool Takeover::is_held_by_damage() const {

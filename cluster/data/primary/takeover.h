@@ -82,6 +82,7 @@ class Takeover {
   [[nodiscard]] bool waits_for_missing();
   void take_with_results(const Choice& own);
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
+  [[nodiscard]] size_t unusable_replicas() const;
   [[nodiscard]] topology::LossKind loss_kind() const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
