@@ -69,6 +69,7 @@ Status drop_trailing_zeros(Disk& disk, const std::string& directory, LogFile& fi
   return ok();
 }
 
+// An unreadable block fails only those who need its file, which may just be retained.
 Status drop_trailing_zeros(Disk& disk, LogFiles& files) {
   for (size_t i = 0; i < files.chain.size(); ++i) {
     LogFile& file = files.chain[i];
@@ -76,13 +77,19 @@ Status drop_trailing_zeros(Disk& disk, LogFiles& files) {
         i + 1 < files.chain.size() &&
         file.size == segment_offset(file.head.begin, files.chain[i + 1].head.begin);
     if (is_full) continue;
-    if (Status dropped = drop_trailing_zeros(disk, files.directory, file); !dropped) return dropped;
+    const LogPosition end = file.end;
+    Status dropped = drop_trailing_zeros(disk, files.directory, file);
+    if (dropped) continue;
+    if (dropped.error().code != Errc::corrupt || i + 1 == files.chain.size()) return dropped;
+    file.end = end;
   }
   for (HeadlessFile& file : files.headless) {
     if (file.size <= kSegmentHeadSize) continue;
     LogFile frames = file.as_log_file();
-    if (Status dropped = drop_trailing_zeros(disk, files.directory, frames); !dropped)
+    if (Status dropped = drop_trailing_zeros(disk, files.directory, frames); !dropped) {
+      if (dropped.error().code == Errc::corrupt) continue;
       return dropped;
+    }
     file.size = segment_offset(file.begin, frames.end);
     if (frames.head.salt != kAnySalt) file.salt = frames.head.salt;
   }
@@ -207,7 +214,12 @@ Result<LogFiles> find_log_files(Disk& disk, const std::string& directory) {
     if (!size) return size.error();
     std::array<char, kSegmentHeadSize> bytes{};
     const Result<size_t> read = (*file)->read_at(0, bytes);
-    if (!read) return read.error();
+    if (!read && read.error().code != Errc::corrupt) return read.error();
+    if (!read) {
+      files.headless.push_back(
+          {.name = name, .begin = *begin, .size = *size, .problem = read.error().message});
+      continue;
+    }
     const Result<SegmentHead> head = decode_segment_head({bytes.data(), *read});
     if (!head && head.error().code != Errc::corrupt) {
       return Error{head.error().code, join(directory, name) + ": " + head.error().message};

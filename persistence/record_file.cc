@@ -54,10 +54,14 @@ std::string record_text(std::string_view kind, const Record& record) {
   return text + checksum_line(text);
 }
 
+bool is_intact_record(std::string_view text) {
+  return text.size() >= kChecksumLine &&
+         text.ends_with(checksum_line(text.substr(0, text.size() - kChecksumLine)));
+}
+
 Result<Record> parse_record(std::string_view kind, std::string_view text) {
-  if (text.size() < kChecksumLine) return damaged();
+  if (!is_intact_record(text)) return damaged();
   std::string_view rest = text.substr(0, text.size() - kChecksumLine);
-  if (text.substr(rest.size()) != checksum_line(rest)) return damaged();
   std::string_view first = next_line(rest);
   const std::string head = fmt::format("quoris {} ", kind);
   if (!first.starts_with(head)) return Error{Errc::corrupt, "the file is not of the expected type"};

@@ -36,6 +36,9 @@ struct Record {
 
 [[nodiscard]] std::string record_text(std::string_view kind, const Record& record);
 
+// Returns true if the text ends with its checksum.
+[[nodiscard]] bool is_intact_record(std::string_view text);
+
 // Errors: corrupt; unsupported if a later version wrote it.
 [[nodiscard]] Result<Record> parse_record(std::string_view kind, std::string_view text);
 

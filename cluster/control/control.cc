@@ -478,20 +478,6 @@ void Control::on_storage_recovered() {
   publish_notes();
 }
 
-Result<std::string_view> Control::rewrite_lost_files() {
-  if (phase_ != Phase::member || QUORIS_PLANTED("files: Raft's files are not rewritten")) {
-    return std::string_view();
-  }
-  const std::string_view lost = storage_->find_lost_file();
-  if (!lost.empty()) {
-    raft_->persist_all();
-    pump_soon();
-  }
-  if (!context_.env.disk.is_lost(self_.directory + "/" + kNodeFileName, 1)) return lost;
-  if (const Status saved = self_.save(context_.env.disk); !saved) return saved.error();
-  return std::string_view(kNodeFileName);
-}
-
 // Replaces the applied part of the Raft log with a snapshot of the map.
 void Control::compact_log() {
   if (raft_ == nullptr || map_.version == LogIndex{0} || !map_.is_founded()) return;

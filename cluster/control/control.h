@@ -194,9 +194,11 @@ class Control final : private raft::StorageOwner {
   // Announces whether this node is loading its data from disk. In a cluster that shares data, a
   // loading node has no lease.
   void set_loading(bool is_loading);
-  // Writes quoris.cluster and Raft's files again if they were deleted. Returns the name of one such
-  // file, or an empty name.
-  [[nodiscard]] Result<std::string_view> rewrite_lost_files();
+  // Writes quoris.cluster and Raft's files again if they were deleted, or if `is_damaged`. Returns
+  // the name of one deleted file, or an empty name.
+  [[nodiscard]] Result<std::string_view> rewrite_lost_files(bool is_damaged);
+  // Returns those files, for a reread.
+  [[nodiscard]] std::vector<persistence::StoredFile> stored_files() const;
 
   // Proposes a map change to the current leader. `done` is called when the change is applied here,
   // refused or abandoned, but never from inside this call or during a breath.

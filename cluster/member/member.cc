@@ -265,7 +265,13 @@ void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->monitor().note_syncs(count, last_us, are_awaited);
 }
 
-Result<std::string_view> Member::rewrite_lost_files() { return control_->rewrite_lost_files(); }
+Result<std::string_view> Member::rewrite_lost_files(bool is_damaged) {
+  return control_->rewrite_lost_files(is_damaged);
+}
+
+std::vector<persistence::StoredFile> Member::stored_files() const {
+  return control_->stored_files();
+}
 
 void Member::note_bottleneck(NodeNumber peer) { control_->monitor().note_bottleneck(peer); }
 

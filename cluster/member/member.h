@@ -41,6 +41,10 @@ class Bus;
 class Links;
 }  // namespace quoris::bus
 
+namespace quoris::persistence {
+struct StoredFile;
+}  // namespace quoris::persistence
+
 namespace quoris::control {
 class Control;
 struct Options;
@@ -218,9 +222,11 @@ class Member final : public TurnHandler {
   void note_transfer(NodeNumber peer);
   // Called while the peer takes large changes much more slowly than a majority does.
   void note_bottleneck(NodeNumber peer);
-  // Writes quoris.cluster and Raft's files again if they were deleted. Returns the name of one such
-  // file, or an empty name.
-  [[nodiscard]] Result<std::string_view> rewrite_lost_files();
+  // Writes quoris.cluster and Raft's files again if they were deleted, or if `is_damaged`. Returns
+  // the name of one deleted file, or an empty name.
+  [[nodiscard]] Result<std::string_view> rewrite_lost_files(bool is_damaged);
+  // Returns those files, for a reread.
+  [[nodiscard]] std::vector<persistence::StoredFile> stored_files() const;
 
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions, bool has_majorities);

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "cluster/raft/raft_files.h"
 #include "persistence/paths.h"
+#include "persistence/record_file.h"
 
 namespace quoris::raft {
 
@@ -155,6 +156,24 @@ std::string_view RaftStorage::find_lost_file() const {
   if (is_lost(kLogName, log_bytes_)) return kLogName;
   if (is_lost(kStateName, 1)) return kStateName;
   return has_snapshot_ && is_lost(kSnapshotName, 1) ? kSnapshotName : std::string_view();
+}
+
+std::vector<persistence::StoredFile> RaftStorage::stored_files() const {
+  std::vector<persistence::StoredFile> files;
+  files.push_back({.name = std::string(kStateName), .check = &persistence::is_intact_record});
+  const auto is_snapshot = [](std::string_view bytes) {
+    return decode_snapshot(bytes, {}).has_value();
+  };
+  if (has_snapshot_) files.push_back({.name = std::string(kSnapshotName), .check = is_snapshot});
+  // Otherwise the log's file may already be a new one, with another size.
+  if (new_logs_ > 0 || has_failed_) return files;
+  const auto is_log = [](std::string_view bytes) {
+    const std::string path;
+    const Result<LogContent> log = decode_log(bytes, path);
+    return log && log->torn_bytes == 0;
+  };
+  files.push_back({.name = std::string(kLogName), .check = is_log, .size = log_bytes_});
+  return files;
 }
 
 void RaftStorage::persist(Persist batch) {

@@ -21,6 +21,7 @@
 #include "base/disk.h"
 #include "base/weak_self.h"
 #include "cluster/raft/types.h"
+#include "persistence/reread.h"
 
 namespace quoris::raft {
 
@@ -61,6 +62,9 @@ class RaftStorage {
   // Returns the name of a file that was deleted or truncated, unless a batch is about to replace
   // the log. Raft::persist_all() is the remedy.
   [[nodiscard]] std::string_view find_lost_file() const;
+
+  // Returns the files that can be reread now. Raft::persist_all() replaces damaged ones too.
+  [[nodiscard]] std::vector<persistence::StoredFile> stored_files() const;
 
   // Nothing is in flight or waits.
   [[nodiscard]] bool is_idle() const { return !is_in_flight_ && waiting_.empty(); }

@@ -39,6 +39,26 @@ class Standalone(DurableTest):
         self.assertEqual(client.call("INCR", "count"), 3)
         self.assertEqual(client.call("FCALL", "seven", 0), 7)
 
+    def test_repair_now_rewrites_damaged_files(self):
+        self.start_server("--appendonly", "yes", "--appendfsync", "always", power_cuts=False)
+        client = self.connect()
+        client.call("FUNCTION", "LOAD", LIBRARY)
+        client.call("SET", "key", "seventy")
+        data = os.path.join(self.server.folder, "data")
+        for path in [*glob.glob(data + "/log-*.qlog"), data + "/quoris.functions"]:
+            with open(path, "r+b") as file:
+                if file.seek(max(file.read().find(b"seven"), 0)):
+                    file.write(b"SEVEN")
+        self.assertEqual(client.call("REPAIR", "NOW"), 0)
+        wait_until(lambda: glob.glob(data + "/snapshot-*.qsnp"), "a snapshot replaces the log", 30)
+        wait_until(lambda: b"files-missing" not in client.ask("INFO", "conditions").raw,
+                   "it is complete", 30)
+        self.kill_server()
+        self.restart_server()
+        client = self.connect()
+        self.assertEqual(client.call("GET", "key"), b"seventy")
+        self.assertEqual(client.call("FCALL", "seven", 0), 7)
+
 
 @unittest.skipIf(quoris_is_oracle(), "Redis has other files")
 class Member(ClusterTest):

@@ -10,8 +10,8 @@
 // be torn, and be there without what was written before it.
 //
 // Implemented by: src/net/uv_disk (libc and libuv's pool), src/sim/env/sim_disk (with faults).
-// Errors: Errc::not_found, already_exists, io; no_space where the disk is full; the text names
-// path and cause.
+// Errors: Errc::not_found, already_exists, io; no_space where the disk is full; corrupt if the
+// device or the file system can't read a file's blocks; the text names path and cause.
 #pragma once
 
 #include <cstddef>
@@ -97,6 +97,8 @@ class Disk {
     read,    // not_found if it isn't there; io if it is a pipe or something else that is no file
     write,   // for reading and writing; not_found if it isn't there
     create,  // for reading and writing; already_exists if it is there
+    // As `read`, but past the page cache. Only bytes that were synced may be read.
+    read_device,
   };
 
   // Work for the append-only log. Either part may be empty.

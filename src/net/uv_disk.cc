@@ -14,6 +14,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <memory>
 #include <semaphore>
 #include <system_error>
 #include <utility>
@@ -39,6 +40,18 @@ static_assert(kPiecesMax <= IOV_MAX);
 // The statfs types of btrfs, ZFS, bcachefs, F2FS, NILFS, tmpfs and ramfs.
 constexpr auto kNotInPlace = std::to_array<uint32_t>(
     {0x9123683E, 0x2FC12FC1, 0xCA451A4E, 0xF2F52010, 0x3434, 0x01021994, 0x858458F6});
+
+// Direct reads are aligned to this, and copied in pieces of the second size.
+constexpr size_t kDirectBlockBytes = 4096;
+constexpr size_t kDirectReadBytes = size_t{128} << 10;
+
+// A bad sector gives EIO, as does a checksum error of btrfs or ZFS. ext4 and XFS report their own
+// damaged structures with the other two.
+[[nodiscard]] Error read_error(const std::string& what, int error) {
+  Error found = os_error(what, error);
+  if (error == EIO || error == EBADMSG || error == EUCLEAN) found.code = Errc::corrupt;
+  return found;
+}
 
 // The pieces that are left to be written, as pwritev wants them.
 class PieceQueue {
@@ -104,17 +117,13 @@ class UvFile final : public File {
   }
 
   [[nodiscard]] Result<size_t> read_at(uint64_t offset, std::span<char> out) override {
-    size_t got = 0;
-    while (got < out.size()) {
-      const std::span<char> rest = out.subspan(got);
-      const ssize_t count = retried([&] {
-        return pread(file_.get(), rest.data(), rest.size(), static_cast<off_t>(offset + got));
-      });
-      if (count < 0) return failed("read");
-      if (count == 0) break;
-      got += static_cast<size_t>(count);
-    }
-    return got;
+    if (is_uncached_) return read_uncached(offset, out);
+    return read_cached(offset, out);
+  }
+
+  void bypass_cache() {
+    is_uncached_ = true;
+    is_direct_ = fcntl(file_.get(), F_SETFL, O_DIRECT) == 0;
   }
 
   [[nodiscard]] Status sync() override {
@@ -146,6 +155,51 @@ class UvFile final : public File {
   }
 
  private:
+  [[nodiscard]] Result<size_t> read_cached(uint64_t offset, std::span<char> out) {
+    size_t got = 0;
+    while (got < out.size()) {
+      const std::span<char> rest = out.subspan(got);
+      const ssize_t count = retried([&] {
+        return pread(file_.get(), rest.data(), rest.size(), static_cast<off_t>(offset + got));
+      });
+      if (count < 0) return failed_read();
+      if (count == 0) break;
+      got += static_cast<size_t>(count);
+    }
+    return got;
+  }
+
+  // Without direct I/O, the cached pages are dropped instead.
+  [[nodiscard]] Result<size_t> read_uncached(uint64_t offset, std::span<char> out) {
+    std::string room(kDirectReadBytes + kDirectBlockBytes, '\0');
+    void* buffer = room.data();
+    size_t space = room.size();
+    std::align(kDirectBlockBytes, kDirectReadBytes, buffer, space);
+    for (size_t got = 0; is_direct_;) {
+      const size_t skipped = (offset + got) % kDirectBlockBytes;
+      const size_t wanted = std::min(out.size() - got, kDirectReadBytes - skipped);
+      const size_t blocks = (skipped + wanted + kDirectBlockBytes - 1) / kDirectBlockBytes;
+      const auto from = static_cast<off_t>(offset + got - skipped);
+      const ssize_t count =
+          retried([&] { return pread(file_.get(), buffer, blocks * kDirectBlockBytes, from); });
+      if (count < 0 && errno != EINVAL) return failed_read();
+      if (count < 0) break;
+      if (static_cast<size_t>(count) <= skipped) return got;
+      const size_t taken = std::min(wanted, static_cast<size_t>(count) - skipped);
+      std::copy_n(static_cast<const char*>(buffer) + skipped, taken, out.data() + got);
+      got += taken;
+      if (got == out.size()) return got;
+    }
+    if (std::exchange(is_direct_, false)) fcntl(file_.get(), F_SETFL, 0);
+    posix_fadvise(file_.get(), 0, 0, POSIX_FADV_DONTNEED);
+    return read_cached(offset, out);
+  }
+
+  [[nodiscard]] Error failed_read() const {
+    const int error = errno;
+    return read_error("cannot read " + path_, error);
+  }
+
   [[nodiscard]] Error failed(const char* what) const {
     const int error = errno;
     return os_error("cannot " + std::string(what) + " " + path_, error);
@@ -153,6 +207,8 @@ class UvFile final : public File {
 
   FileDescriptor file_;
   std::string path_;
+  bool is_uncached_ = false;
+  bool is_direct_ = false;
 };
 
 class UvDirectoryLock final : public DirectoryLock {
@@ -220,13 +276,15 @@ void UvDisk::adopt_owner_of(const std::string& path) {
 }
 
 Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
+  const bool is_read_only = how == Open::read || how == Open::read_device;
   // A pipe would be waited for.
-  int flags = how == Open::read ? O_RDONLY | O_NONBLOCK : O_RDWR;
+  int flags = is_read_only ? O_RDONLY | O_NONBLOCK : O_RDWR;
   if (how == Open::create) flags |= O_CREAT | O_EXCL;
   FileDescriptor file(
       retried([&] { return ::openat(AT_FDCWD, path.c_str(), flags | O_CLOEXEC, kDataMode); }));
   if (!file) {
     const int error = errno;
+    if (is_read_only) return read_error("cannot open " + path, error);
     return os_error((how == Open::create ? "cannot create " : "cannot open ") + path, error);
   }
   if (how == Open::create && owner_ && fchown(file.get(), owner_->user, owner_->group) != 0) {
@@ -237,10 +295,12 @@ Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
 
   struct stat state {};
 
-  if (how == Open::read && fstat(file.get(), &state) == 0 && !S_ISREG(state.st_mode)) {
+  if (is_read_only && fstat(file.get(), &state) == 0 && !S_ISREG(state.st_mode)) {
     return Error{Errc::io, "cannot open " + path + ": it is not a regular file"};
   }
-  return std::unique_ptr<File>(std::make_unique<UvFile>(std::move(file), path));
+  auto opened = std::make_unique<UvFile>(std::move(file), path);
+  if (how == Open::read_device) opened->bypass_cache();
+  return std::unique_ptr<File>(std::move(opened));
 }
 
 Result<std::unique_ptr<MappedWords>> UvDisk::map_words(const std::string& path) {

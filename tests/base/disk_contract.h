@@ -64,6 +64,19 @@ inline void check_writes(const DiskBench& bench) {
     REQUIRE(file->write_at(5, pieces));
     CHECK(bench.read("a") == expected);
   }
+  SECTION("synced bytes can be read past the cache, at any offset") {
+    std::string content(300'000, 'x');
+    for (size_t i = 0; i < content.size(); ++i) content[i] = static_cast<char>(i % 251);
+    REQUIRE(file->write_at(0, {{content}}));
+    REQUIRE(file->sync());
+    const auto device = bench.disk.open(bench.path("a"), Disk::Open::read_device);
+    REQUIRE(device);
+    for (const size_t offset : {0U, 5U, 4'096U, 150'001U, 299'999U, 300'000U}) {
+      std::string got(200'000, '\0');
+      got.resize((*device)->read_at(offset, got).value());
+      CHECK((got == content.substr(offset, 200'000)));
+    }
+  }
   SECTION("a gap reads as zeros") {
     REQUIRE(file->write_at(8, {{"x"}}));
     CHECK(bench.read("a") == std::string("hello\0\0\0x", 9));

@@ -1,4 +1,4 @@
-// Files that are deleted under a running node.
+// Files that are deleted or damaged under a running node.
 #include "server/storage/file_watch.h"
 
 #include <catch2/catch.hpp>
@@ -44,6 +44,21 @@ class Machine : public DurableMachine {
     REQUIRE_FALSE(paths(prefix).empty());
     for (const std::string& path : paths(prefix)) REQUIRE(disk().remove(path));
     REQUIRE(disk().sync_directory(kDirectory));
+  }
+
+  // Damages the last byte or the head of the newest such file.
+  void damage(std::string_view prefix, bool is_at_end, bool is_unreadable) {
+    std::vector<std::string> found = paths(prefix);
+    std::erase_if(found, [](const std::string& path) { return path.ends_with(".tmp"); });
+    const std::string& path = found.back();
+    const size_t offset = is_at_end ? disk().durable_content(path)->find_last_not_of('\0') : 10;
+    is_unreadable ? disk().make_unreadable(path, offset) : disk().rot(path, offset);
+  }
+
+  [[nodiscard]] size_t times_logged(std::string_view text) const {
+    return static_cast<size_t>(std::ranges::count_if(log_lines(), [text](const std::string& line) {
+      return line.find(text) != std::string::npos;
+    }));
   }
 
   bool has_all() { return ask({"LLEN", "list"}) == ":" + std::to_string(items_) + "\r\n"; }
@@ -133,6 +148,52 @@ TEST_CASE("file watch: a directory that another node has taken is left alone", "
   CHECK(machine.reports_loss());
   CHECK(machine.ask({"SAVE"}).starts_with("-"));
   CHECK(machine.paths("log-").empty());
+}
+
+TEST_CASE("file watch: damaged files are rewritten at REPAIR NOW", "[durability]") {
+  fails_with("files: a reread gets the page cache");
+  const char* const prefix = GENERATE("log-0", "snapshot-", "quoris.identity", "quoris.manifest");
+  const bool is_at_end = GENERATE(true, false);
+  const bool is_unreadable = GENERATE(false, true);
+  Machine machine;
+  machine.advance_ms(1'500);
+  machine.damage(prefix, is_at_end, is_unreadable);
+  REQUIRE(machine.ask({"REPAIR", "NOW"}) == ":0\r\n");
+  machine.advance_ms(kNoticedMs);
+  CHECK(machine.times_logged("damaged files: 1") == 1);
+  CHECK_FALSE(machine.reports_loss());
+  machine.check_survives_power_cut();
+}
+
+TEST_CASE("file watch: intact files are left alone while writes go on", "[durability]") {
+  Machine machine;
+  machine.set("appendfsync", GENERATE("always", "everysec"));
+  // The frames of this value are larger than one read.
+  REQUIRE(machine.ask({"SETRANGE", "large", "2500000", "x"}) == ":2500001\r\n");
+  REQUIRE(machine.ask({"SAVE"}) == "+OK\r\n");
+  for (size_t pass = 1; pass <= 5; ++pass) {
+    machine.ask({"REPAIR", "NOW"});
+    for (int i = 0; i < 100 && machine.times_logged("damaged files:") < pass; ++i) {
+      machine.push();
+      machine.advance_ms(5);
+    }
+  }
+  CHECK(machine.times_logged("damaged files: 0") == 5);
+}
+
+TEST_CASE("file watch: damage is found in the background", "[durability]") {
+  fails_with("files: only a request begins a reread");
+  Machine machine;
+  machine.set("hz", "1");
+  machine.advance_ms(1'500);
+  machine.damage("log-0", true, false);
+  for (int second = 0; second < 3'610; ++second) {
+    machine.env.timers().advance(1'000'000);
+    machine.turn();
+  }
+  machine.advance_ms(kNoticedMs);
+  CHECK(machine.times_logged("is being rewritten") == 1);
+  machine.check_survives_power_cut();
 }
 
 }  // namespace

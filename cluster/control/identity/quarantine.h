@@ -47,7 +47,7 @@ class Quarantine {
   PeerDirectory& peers_;
   StartMode::Kind cause_ = StartMode::Kind::damaged;
   NodeFile stored_;
-  bool has_moved_ = false;  // from the address in its stored map
+  bool has_moved_ = false;                          // from the address in its stored map
   std::optional<topology::ClusterMap> intact_map_;  // set if only the data files are damaged
   unsigned leaderless_rounds_ = 0;
   RejoinQuery query_;

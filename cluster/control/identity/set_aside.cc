@@ -172,7 +172,8 @@ Result<std::string> set_data_aside(Disk& disk, const std::string& directory) {
     const Result<std::string> bytes = raft::read_file(disk, persistence::join(directory, name));
     if (!bytes && bytes.error().code == Errc::not_found) continue;
     if (!bytes) return bytes.error();
-    if (const auto copy = raft::replace_file(disk, *aside, name, *bytes); !copy) return copy.error();
+    if (const auto copy = raft::replace_file(disk, *aside, name, *bytes); !copy)
+      return copy.error();
   }
   // From here on, a start takes whatever is left of the log for incomplete.
   Result<persistence::Identity> identity = persistence::read_identity(disk, directory);

@@ -132,7 +132,7 @@ uint64_t Takeover::flags_of(NodeNumber node) const {
 bool Takeover::awaits_intact(const Choice& choice) const {
   const size_t replicas = entry_.replicas.size();
   return choice.answered < replicas && choice.counted - choice.awaiting <= replicas / 2 &&
-         context_.now_us() < began_us_ + member::kUnconfirmedWaitUs &&
+         context_.now_us() < began_us_ + member::kUnconfirmedWaitUs && unusable_replicas() == 0 &&
          !QUORIS_PLANTED("restore: an unconfirmed replica decides a takeover at once");
 }
 

@@ -13,6 +13,7 @@
 #include "command/help.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
+#include "server/storage/storage.h"
 #include "view/cluster_view.h"
 
 namespace quoris::server {
@@ -46,6 +47,10 @@ void pause(NodeContext& context, bool is_paused) {
 
 void handle_repair_now(NodeContext& context) {
   if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
+  if (context.count() == 2) {
+    context.node().storage.durability().files().reread_now();
+    if (context.node().runtime.cluster() == nullptr) return context.reply().integer(0);
+  }
   member::Replication* const replication = replication_of(context);
   if (replication == nullptr) return;
   const uint16_t partitions = context.node().shared_data->partitions();
@@ -93,6 +98,7 @@ void handle_repair_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "NOW [<partition>]",
       "    Starts anti-entropy for the partitions that this node leads.",
+      "    Without a partition, also rereads this node's files, and rewrites damaged ones.",
       "    Returns the number of replicas that are compared.",
       "PAUSE",
       "    Pauses periodic anti-entropy for the partitions that this node leads.",

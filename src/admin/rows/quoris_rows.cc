@@ -232,7 +232,8 @@ constexpr auto kRepairSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "0.1.0",
      .complexity = "O(N), N being the partitions",
-     .summary = "Starts anti-entropy for the partitions that this node leads.",
+     .summary =
+         "Starts anti-entropy for the partitions that this node leads, and checks its files.",
      .arguments = kPartitionArgument,
      .node_handler = &handle_repair_now},
     {.name = "PAUSE",

@@ -82,7 +82,7 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
     {.id = Condition::files_missing,
      .name = "files-missing",
      .severity = Severity::warning,
-     .cause = "files of a running node were deleted",
+     .cause = "files of a running node were deleted or damaged",
      .remedy = "Keep the node running until it has rewritten them from memory. If the data "
                "directory itself is gone, create it again."},
     {.id = Condition::snapshot_failed,

@@ -69,13 +69,16 @@ Awaited Durability::awaited_at_start() const {
 void Durability::begin_end_mark() {
   const Position end = report_->log.end;
   end_mark_.begin({.begin = end, .end = end});
-  files_.keep(persistence::kEndMarkName, [this, end] {
-    Status opened = end_mark_.open(runtime_.env().disk, directory_->path());
-    if (!opened) return opened;
-    end_mark_.begin({.begin = end, .end = written_segments().end});
-    directory_->use_end_mark(end_mark_.identity());
-    return directory_->rewrite_identity();
-  });
+  files_.keep(
+      persistence::kEndMarkName,
+      [this, end] {
+        Status opened = end_mark_.open(runtime_.env().disk, directory_->path());
+        if (!opened) return opened;
+        end_mark_.begin({.begin = end, .end = written_segments().end});
+        directory_->use_end_mark(end_mark_.identity());
+        return directory_->rewrite_identity();
+      },
+      nullptr);
 }
 
 // This run counts for nothing until what its start has concluded about the last one is durable.

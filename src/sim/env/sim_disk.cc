@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/hash.h"
+#include "base/planted.h"
 
 namespace quoris::sim {
 
@@ -61,13 +63,14 @@ std::vector<Fate> draw_fates(size_t count, Rng& rng) {
 
 class SimDisk::SimFile final : public File {
  public:
-  SimFile(SimDisk& disk, InodePtr inode, std::string path, bool writable)
+  SimFile(SimDisk& disk, InodePtr inode, std::string path, Open how)
       : disk_(disk),
         inode_(std::move(inode)),
         path_(std::move(path)),
         life_(disk.life_),
         failures_seen_(inode_->failed_syncs),
-        writable_(writable) {}
+        writable_(how == Open::write || how == Open::create),
+        is_uncached_(how == Open::read_device) {}
 
   [[nodiscard]] Status write_at(uint64_t offset,
                                 std::span<const std::string_view> pieces) override {
@@ -78,8 +81,16 @@ class SimDisk::SimFile final : public File {
   [[nodiscard]] Result<size_t> read_at(uint64_t offset, std::span<char> out) override {
     if (dead()) return refused();
     if (Status status = disk_.begin(Operation::read, path_); !status) return status.error();
-    if (offset >= inode_->content.size()) return size_t{0};
-    return inode_->content.copy(out.data(), out.size(), offset);
+    const std::string& bytes = is_uncached_ ? inode_->durable : inode_->content;
+    if (offset >= bytes.size()) return size_t{0};
+    const std::optional<uint64_t> bad = inode_->bad_sector;
+    if (bad && offset < *bad + kSectorBytes && *bad < offset + out.size()) {
+      QUORIS_REACHED("sim: a read meets a bad sector");
+      return Error{
+          QUORIS_PLANTED("files: an unreadable block is no damage") ? Errc::io : Errc::corrupt,
+          "cannot read " + path_ + ": Input/output error"};
+    }
+    return bytes.copy(out.data(), out.size(), offset);
   }
 
   [[nodiscard]] Status sync() override {
@@ -111,6 +122,7 @@ class SimDisk::SimFile final : public File {
   uint64_t life_;
   uint64_t failures_seen_;
   bool writable_;
+  bool is_uncached_;
 };
 
 class SimDisk::SimLock final : public DirectoryLock {
@@ -174,8 +186,7 @@ Result<std::unique_ptr<File>> SimDisk::open(const std::string& path, Open how) {
   const auto found = names_.find(path);
   if (!create) {
     if (found == names_.end()) return missing("open", path);
-    return std::unique_ptr<File>(
-        std::make_unique<SimFile>(*this, found->second, path, how == Open::write));
+    return std::unique_ptr<File>(std::make_unique<SimFile>(*this, found->second, path, how));
   }
   if (found != names_.end()) {
     return Error{Errc::already_exists, "cannot create " + path + ": File exists"};
@@ -184,7 +195,7 @@ Result<std::unique_ptr<File>> SimDisk::open(const std::string& path, Open how) {
   auto inode = std::make_shared<Inode>();
   change_name({.name = path, .inode = inode, .old_name = {}});
   note(Operation::create, path);
-  return std::unique_ptr<File>(std::make_unique<SimFile>(*this, std::move(inode), path, true));
+  return std::unique_ptr<File>(std::make_unique<SimFile>(*this, std::move(inode), path, how));
 }
 
 // The stores never become durable, so a power cut undoes them.
@@ -523,6 +534,16 @@ void SimDisk::flip_byte(const std::string& path, uint64_t offset, uint8_t bits) 
   byte = static_cast<char>(static_cast<uint8_t>(byte) ^ bits);
   inode.durable = inode.content;
   inode.unsynced.clear();
+}
+
+void SimDisk::rot(const std::string& path, uint64_t offset) {
+  std::string& durable = existing(path).durable;
+  if (offset >= durable.size()) return;
+  durable[offset] = static_cast<char>(durable[offset] ^ 1);
+}
+
+void SimDisk::make_unreadable(const std::string& path, uint64_t offset) {
+  existing(path).bad_sector = offset - offset % kSectorBytes;
 }
 
 void SimDisk::cut_off(const std::string& path, uint64_t size) {

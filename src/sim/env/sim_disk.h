@@ -136,6 +136,10 @@ class SimDisk final : public Disk {
   // so long.
   void flip_byte(const std::string& path, uint64_t offset, uint8_t bits = 0xFF);
   void cut_off(const std::string& path, uint64_t size);
+  // Flips a durable bit below the page cache, which hides that until crash().
+  void rot(const std::string& path, uint64_t offset);
+  // From now on, reads of the sector with this offset fail.
+  void make_unreadable(const std::string& path, uint64_t offset);
 
   // --- what a test looks at -------------------------------------------------------------------
   // Nothing where there is no such file.
@@ -176,6 +180,7 @@ class SimDisk final : public Disk {
     std::vector<Change> unsynced;
     std::optional<uint64_t> file_id;  // once the file was mapped
     uint64_t failed_syncs = 0;
+    std::optional<uint64_t> bad_sector;  // its offset
   };
 
   // A job of the log whose write has not run yet.

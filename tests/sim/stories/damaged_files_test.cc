@@ -68,8 +68,8 @@ class Trio {
     for (size_t i = 0; i < 3; ++i) machine(i).power_on();
   }
 
-  std::string ask(const std::string& command) {
-    asker_.ask(0, command);
+  std::string ask(const std::string& command, size_t index = 0) {
+    asker_.ask(index, command);
     run_ms(100);
     return asker_.received;
   }
@@ -86,7 +86,10 @@ class Trio {
   }
 
   bool has_set_data_aside(size_t index) {
-    return machine(index).disk().list(persistence::join(Machine::kDirectory, "damaged-1")).has_value();
+    return machine(index)
+        .disk()
+        .list(persistence::join(Machine::kDirectory, "damaged-1"))
+        .has_value();
   }
 
  private:
@@ -106,6 +109,24 @@ TEST_CASE("damage: an unreadable block leads to a refill", "[sim][stories]") {
   });
 }
 
+TEST_CASE("damage: running members rewrite all their rotten files", "[sim][stories]") {
+  const char* const name =
+      GENERATE("quoris.cluster", "quoris.raft", "raft-log.qlog", "raft-snapshot.qsnp");
+  Trio trio("always");
+  for (size_t i = 0; i < 3; ++i) {
+    SimDisk& disk = trio.machine(i).disk();
+    const auto [log, offset] = find_value(disk);
+    disk.rot(log, offset);
+    const std::string path = persistence::join(Machine::kDirectory, name);
+    if (const auto content = disk.durable_content(path)) disk.rot(path, content->size() - 1);
+    trio.ask("REPAIR NOW", i);
+  }
+  trio.run_ms(3'000);
+  trio.cut_power();
+  CHECK(trio.within(10, [&] { return trio.is_green(); }));
+  CHECK(trio.serves());
+}
+
 TEST_CASE("damage: a node in quarantine does not hold up the others after a power cut",
           "[sim][stories]") {
   tell("loss: a takeover waits for a node in quarantine", [] {
@@ -114,7 +135,10 @@ TEST_CASE("damage: a node in quarantine does not hold up the others after a powe
     damage_log(trio.machine(2));
     if (!trio.within(10, [&] { return trio.serves(); })) return false;
     return trio.shows(Condition::possible_loss) && trio.ask("CLUSTER ACKNOWLEDGE")[0] != '-' &&
-           trio.within(20, [&] { return trio.machine(2).is_serving() && trio.machine(2).member() != nullptr && raw(trio.machine(2).member()->number()) == 4; });
+           trio.within(20, [&] {
+             return trio.machine(2).is_serving() && trio.machine(2).member() != nullptr &&
+                    raw(trio.machine(2).member()->number()) == 4;
+           });
   });
 }
 

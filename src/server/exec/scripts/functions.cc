@@ -89,9 +89,10 @@ std::string Functions::path() const {
 }
 
 void Functions::watch_file() {
-  storage_.durability().files().keep(persistence::kFunctionsName, [this] {
-    return runtime_.edge().replace_file(path(), dump(libraries().all()));
-  });
+  storage_.durability().files().keep(
+      persistence::kFunctionsName,
+      [this] { return runtime_.edge().replace_file(path(), dump(libraries().all())); },
+      [](std::string_view payload) { return payload == dump({}) || rdb::value_of(payload); });
 }
 
 void Functions::start() {

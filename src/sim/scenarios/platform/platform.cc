@@ -295,6 +295,8 @@ void Platform::damage_files() {
     fleet_.note(*machine, delete_from_volume(*machine, rng_));
     steps_.sleep(rng_.below(kHeldFaultUs));
     stop(*machine);
+  } else if (rng_.chance(333)) {
+    rot_files(*machine);
   } else {
     stop(*machine);
     steps_.then([this, machine, is_trusted = is_trusted_after_power_cut(*machine),
@@ -307,6 +309,27 @@ void Platform::damage_files() {
     });
   }
   start_again(*machine);
+}
+
+// The node may have rewritten the file by the time that it stops.
+void Platform::rot_files(Machine& machine) {
+  const std::string damage = rot_volume(machine, rng_);
+  fleet_.note(machine, damage);
+  if (rng_.chance(750)) machine.node()->storage().durability().files().reread_now();
+  steps_.sleep(rng_.below(kHeldFaultUs));
+  // Only a power cut empties the page cache, so that no rot outlasts this action.
+  steps_.then([this, &machine, is_in_log = damage.find("/log-") != std::string::npos,
+               node = machine.control()->number()] {
+    // Rot at the log's end looks like a write that the power cut has torn.
+    if (is_in_log) note_shortened(node);
+    fleet_.note(machine, "cuts its power");
+    machine.keep_down();
+    machine.cut_power();
+  });
+  steps_.sleep(1);
+  steps_.then([&machine] {
+    if (machine.state() == Machine::State::off) machine.power_on();
+  });
 }
 
 void Platform::cause_outage() {

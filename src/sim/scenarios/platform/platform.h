@@ -61,6 +61,7 @@ class Platform {
   [[nodiscard]] Machine* draw_member_to_rejoin();
   void stop(Machine& machine);
   void kill(Machine& machine);
+  void rot_files(Machine& machine);
   void start(Machine& machine);
   void cut_all_power();
   void lose_fsynced_writes(const std::vector<Machine*>& machines);

@@ -86,12 +86,32 @@ std::string damage_volume(Machine& machine, SimRng& rng) {
   // Damage to a segment's prewritten zeros would harm nothing.
   const uint64_t size = std::max<uint64_t>(content.find_last_not_of('\0') + 1, 1);
   const uint64_t offset = rng.below(size);
+  if (rng.chance(250)) {
+    machine.disk().make_unreadable(path, offset);
+    return fmt::format("makes byte {} of {} in {} unreadable", offset, size, path);
+  }
   if (rng.chance(500)) {
     machine.disk().flip_byte(path, offset);
     return fmt::format("corrupts byte {} of {} in {}", offset, size, path);
   }
   machine.disk().cut_off(path, offset);
   return fmt::format("shortens {} from {} to {} bytes", path, size, offset);
+}
+
+std::string rot_volume(Machine& machine, SimRng& rng) {
+  const std::string path = draw_volume_file(machine.disk(), rng);
+  const std::string content = machine.disk().content(path).value();
+  const std::string durable = machine.disk().durable_content(path).value_or("");
+  // The name may not be durable yet, and then leads to an older file, or to none.
+  const size_t size = durable.find_last_not_of('\0') + 1;
+  if (size == 0 || content.compare(0, size, durable, 0, size) != 0) return "spares " + path;
+  const uint64_t offset = rng.below(size);
+  if (rng.chance(333)) {
+    machine.disk().make_unreadable(path, offset);
+    return fmt::format("makes byte {} of {} in {} unreadable", offset, size, path);
+  }
+  machine.disk().rot(path, offset);
+  return fmt::format("rots byte {} of {} in {} below the page cache", offset, size, path);
 }
 
 std::string delete_from_volume(Machine& machine, SimRng& rng) {
