@@ -12,9 +12,11 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
+#include <random>
 #include <utility>
 
 #include "base/hash.h"
+#include "base/planted.h"
 #include "net/file_descriptor.h"
 #include "net/os_error.h"
 
@@ -92,8 +94,7 @@ void handle_bus_errors() {
 }
 
 // ext4 and XFS create a directory in sysfs whenever they mount a device, with a new inode number.
-// The mount's own id would not do, because it changes with every restart of a container.
-uint64_t mount_number(dev_t device) {
+uint64_t sysfs_mount_number(dev_t device) {
   std::error_code error;
   const std::filesystem::path block = std::filesystem::read_symlink(
       fmt::format("/sys/dev/block/{}:{}", major(device), minor(device)), error);
@@ -104,6 +105,29 @@ uint64_t mount_number(dev_t device) {
     if (::stat(path.c_str(), &state) == 0) return state.st_ino;
   }
   return 0;
+}
+
+// Elsewhere a random number behind the words names the mount. It is valid while the inode has a
+// write hint, which Linux keeps only in memory. So an inode that was evicted counts as remounted.
+uint64_t drawn_mount_number(int file) {
+  constexpr uint64_t kHint = RWH_WRITE_LIFE_NONE;  // it doesn't affect where blocks are placed
+  uint64_t hint = 0;
+  if (fcntl(file, F_GET_RW_HINT, &hint) != 0) return 0;
+  uint64_t number = 0;
+  constexpr ssize_t kBytes = sizeof number;
+  if (hint == kHint && pread(file, &number, kBytes, kMappedBytes) == kBytes) return number;
+  std::random_device random;
+  number = std::uniform_int_distribution<uint64_t>()(random);
+  if (pwrite(file, &number, kBytes, kMappedBytes) != kBytes) return number;
+  return fcntl(file, F_SET_RW_HINT, &kHint) == 0 ? number : 0;
+}
+
+// Changes when the file system loses its cache. The mount's own id would not do, because it also
+// changes with every restart of a container.
+uint64_t mount_number(int file, dev_t device) {
+  const uint64_t number = sysfs_mount_number(device);
+  if (QUORIS_PLANTED("files: only ext4 and XFS show a remount")) return number;
+  return number != 0 ? number : drawn_mount_number(file);
 }
 
 // A copy that replaces a deleted file often gets its inode number, but never its time of birth.
@@ -137,9 +161,9 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
   void* const page = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
   if (page == MAP_FAILED) return failed();
   handle_bus_errors();
-  const uint64_t origin =
-      mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev)) ^
-      birth_number(file.get());
+  const uint64_t origin = mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^
+                                   mount_number(file.get(), state.st_dev)) ^
+                          birth_number(file.get());
   const uint64_t file_id = mix_bits(state.st_ino) ^ birth_number(file.get());
   return std::unique_ptr<MappedWords>(
       std::make_unique<FileWords>(path, page, bytes, origin, file_id));

@@ -11,8 +11,8 @@ namespace quoris::net::testing {
 
 class TemporaryDirectory {
  public:
-  TemporaryDirectory() {
-    std::string name = "/tmp/quoris-net-test-XXXXXX";
+  explicit TemporaryDirectory(const std::string& parent = "/tmp") {
+    std::string name = parent + "/quoris-net-test-XXXXXX";
     REQUIRE(mkdtemp(name.data()) != nullptr);
     path = name;
   }

@@ -1,5 +1,6 @@
 #include "net/uv_disk.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -9,8 +10,10 @@
 #include <memory>
 #include <string>
 
+#include "net/file_descriptor.h"
 #include "net/files.h"
 #include "tests/base/disk_contract.h"
+#include "tests/fails_with.h"
 #include "tests/net/edge_fixture.h"
 #include "tests/net/temporary_directory.h"
 
@@ -153,6 +156,25 @@ TEST_CASE("uv disk: it goes when its jobs are through, and tells nobody any more
   CHECK(owner.use_count() == 1);
   testing::pump(*edge.loop);
   CHECK(*owner == 0);
+}
+
+TEST_CASE("uv disk: mapped words show a remount on any file system", "[net]") {
+  fails_with("files: only ext4 and XFS show a remount");
+  const TemporaryDirectory directory("/dev/shm");
+  const std::string path = directory.path + "/words";
+  Edge edge;
+  UvDisk disk(*edge.loop);
+  const auto words = disk.map_words(path).value();
+  CHECK(disk.map_words(path).value()->origin() == words->origin());
+  for (int mount = 0; mount < 2; ++mount) {
+    const uint64_t before = disk.map_words(path).value()->origin();
+    // A new mount reads the inode from the disk, which doesn't store the hint.
+    const uint64_t no_hint = 0;
+    REQUIRE(fcntl(FileDescriptor(open(path.c_str(), O_RDWR)).get(), F_SET_RW_HINT, &no_hint) == 0);
+    const auto after = disk.map_words(path).value();
+    CHECK(after->origin() != before);
+    CHECK(after->file_id() == words->file_id());
+  }
 }
 
 }  // namespace
