@@ -27,8 +27,8 @@ class Quarantine {
 
   [[nodiscard]] uint64_t due_us() const { return due_us_; }
 
-  // Ends a round of queries and begins the next. If the node has given up its files instead, returns
-  // why it has to restart.
+  // Ends a round of queries and begins the next. If the node has given up its files instead,
+  // returns why it has to restart.
   [[nodiscard]] std::optional<std::string> run();
   void on_answer(const bus::Sender& from, const RejoinAnswer& answer);
   // REQUIRES: a refusal by the peer has proved the secret.

@@ -36,8 +36,8 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
                                                                        const std::string& directory,
                                                                        NodeNumber self);
 
-// Moves the log and the snapshots to a new subdirectory, with copies of the other files, and returns
-// its path. The next start finds a member that has lost its replicas, also after a crash in between.
+// Moves the data files to a new subdirectory, beside copies of the others, and returns its path.
+// The next start finds a member whose replicas are incomplete, also after a crash in between.
 [[nodiscard]] Result<std::string> set_data_aside(Disk& disk, const std::string& directory);
 
 // The last map of a node that is in quarantine, or has left it and has yet to be admitted.

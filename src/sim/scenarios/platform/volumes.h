@@ -31,7 +31,8 @@ void roll_back_data(Machine& machine, VolumeSnapshot snapshot, SimRng& rng);
 // Takes an atomic snapshot of a volume, and restores it on another, empty machine.
 void copy_volume(Machine& from, Machine& to, SimRng& rng);
 
-// Corrupts, shortens or deletes one file, or makes a sector unreadable. Returns what it did. REQUIRES: no process runs there.
+// Corrupts, shortens or deletes one file, or makes a sector unreadable. Returns what it did.
+// REQUIRES: no process runs there.
 [[nodiscard]] std::string damage_volume(Machine& machine, SimRng& rng);
 
 // Damages one file on the device, under a running process. Returns what it did.
