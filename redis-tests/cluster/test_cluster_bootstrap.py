@@ -28,7 +28,7 @@ class SameSeeds(ClusterTest):
             self.assertNotIn("cluster: created", node.output())
 
     def test_a_subscriber_from_before_the_join_is_disconnected(self):
-        self.nodes = self.cluster(1, "--pubsub-disconnect-on-loss", "yes")
+        self.nodes = self.cluster(1)
         seed, joiner = self.nodes.nodes[0], self.nodes.add()
         seed.hold()
         joiner.begin()

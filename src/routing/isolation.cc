@@ -29,12 +29,6 @@ uint32_t checks_until_isolated() {
 // Scan the sessions on every fifth check. This also slows subscribers that reconnect at once.
 constexpr uint32_t kChecksPerSweep = 5;
 
-bool disconnects_on_loss(const SettingValues& values) {
-  const DisconnectOnLoss choice = values.pubsub_disconnect_on_loss;
-  return choice == DisconnectOnLoss::automatic ? values.sentinel_port != 0
-                                               : choice == DisconnectOnLoss::yes;
-}
-
 }  // namespace
 
 void Isolation::check() {
@@ -45,7 +39,8 @@ void Isolation::check() {
   const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
   checks_without_lease_ =
       hears_majority ? 0 : std::min(checks_without_lease_ + 1, checks_until_isolated());
-  if (replication_.take_message_loss() && disconnects_on_loss(runtime_.values())) {
+  if (replication_.take_message_loss() &&
+      runtime_.values().pubsub_disconnect_on_loss != DisconnectOnLoss::no) {
     QUORIS_REACHED("server: subscribers may have missed messages");
     disconnect_subscribers("a failed node or link may have lost its messages");
   }

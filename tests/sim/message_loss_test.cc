@@ -11,10 +11,7 @@ namespace {
 
 // `waiter` subscribes at the first node, and `elsewhere` publishes at the second.
 struct Bench : WaitBench {
-  explicit Bench(const std::string& choice = "yes") {
-    REQUIRE(ask(beside, "CONFIG SET pubsub-disconnect-on-loss " + choice) == "+OK\r\n");
-    ask(waiter, "SUBSCRIBE news");
-  }
+  Bench() { ask(waiter, "SUBSCRIBE news"); }
 
   // Cuts the second node off from the others, or ends that.
   void cut(bool is_cut) {
@@ -48,8 +45,9 @@ TEST_CASE("message loss: a crash disconnects a subscriber once", "[sim]") {
   CHECK(bench.disconnections_within(5) == 1);
 }
 
-TEST_CASE("message loss: without a sentinel port, a subscriber stays by default", "[sim]") {
-  Bench bench("auto");
+TEST_CASE("message loss: with the setting off, a subscriber stays", "[sim]") {
+  Bench bench;
+  REQUIRE(bench.ask(bench.beside, "CONFIG SET pubsub-disconnect-on-loss no") == "+OK\r\n");
   bench.world.machine(1).kill();
   CHECK(bench.disconnections_within(5) == 0);
 }

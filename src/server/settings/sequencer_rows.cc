@@ -89,7 +89,7 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .kind = choice<&V::pubsub_disconnect_on_loss>(kDisconnectOnLossNames),
      .help = "Disconnects this node's subscribers when a failed node or link may have lost their "
              "messages. Libraries then resubscribe, and reread what they wait for. Subscribers "
-             "that read at ANY stay connected. `auto`: only if `sentinel-port` is set."},
+             "that read at ANY stay connected. `auto` means `yes`."},
 };
 
 }  // namespace

@@ -275,7 +275,7 @@ struct SettingValues {
   ClusterClientMode cluster_client_mode = ClusterClientMode::any;
   bool close_on_uncertain = false;
   bool pubsub_counts_cluster = true;
-  DisconnectOnLoss pubsub_disconnect_on_loss = DisconnectOnLoss::automatic;
+  DisconnectOnLoss pubsub_disconnect_on_loss = DisconnectOnLoss::yes;
   Consistency consistency;
   uint32_t notify_keyspace_events = 0;  // EventMask of server/exec/notifications.h
 };

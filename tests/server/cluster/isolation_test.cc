@@ -91,6 +91,8 @@ TEST_CASE("isolation: a node that hears the others but is not heard is isolated"
 
 TEST_CASE("isolation: an election or a short network partition sends no client away", "[server]") {
   ThreeMembers members;
+  // A member that is declared down may have lost messages, which is another reason to disconnect.
+  for (const size_t i : {0, 1, 2}) members.machine(i).set("pubsub-disconnect-on-loss", "no");
   const size_t leader = members.world.leader();
   const size_t index = (leader + 1) % 3;
   std::vector<Client> waiters = start_waiters(members, index);

@@ -35,7 +35,7 @@ TEST_CASE("message gate: the retry of a script that only publishes does not run"
   fails_with("server: a script that only publishes leaves no change");
   ThreeMembers members(0, 1);
   InlineClient subscriber(members, 2);
-  subscriber.ask("SUBSCRIBE news", 1'500);
+  subscriber.ask("CONSISTENCY ANY;SUBSCRIBE news", 1'500);
   InlineClient client(members, 1);
   members.world.network().cut(members.world.node(0).host(), members.world.node(1).host());
   CHECK(client.ask(R"(EVAL "redis.call('PUBLISH', 'news', 'x') return 7" 0)").empty());

@@ -259,7 +259,6 @@ extern constexpr ScenarioRow kRollingRestartScenario = {
           configure_fault_free(rng, options, rng.between(3, 5), 24);
           options.settings.emplace_back("shutdown-drain-time",
                                         std::to_string(RollingRestartScenario::kDrainMs));
-          options.settings.emplace_back("pubsub-disconnect-on-loss", "yes");
         },
     .make = &make_scenario<RollingRestartScenario>};
 

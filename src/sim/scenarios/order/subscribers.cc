@@ -1,5 +1,5 @@
-// Scenario: with `pubsub-disconnect-on-loss`, a subscriber that stays connected has missed no
-// acknowledged message. `rolling-restart` checks that planned stops disconnect nobody.
+// Scenario: a subscriber that stays connected has missed no acknowledged message.
+// `rolling-restart` checks that planned stops disconnect nobody.
 #include <fmt/format.h>
 
 #include <deque>
@@ -100,10 +100,6 @@ extern constexpr ScenarioRow kSubscribersScenario = {
     .name = "subscribers",
     .help = "a subscriber that stays connected has missed no acknowledged message",
     .permille = 50,
-    .configure =
-        [](SimRng& /*rng*/, SimOptions& options) {
-          options.settings.emplace_back("pubsub-disconnect-on-loss", "yes");
-        },
     .make = &make_scenario<SubscribersScenario>};
 
 }  // namespace quoris::sim
