@@ -111,13 +111,13 @@ class Matrix(ToolTest):
         nodes = self.cluster(2, "--partitions", "16")
         nodes.wait_settled()
         first, second = nodes.nodes
-        second.call("CONFIG", "SET", "maxmemory", 1)
+        second.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", 1)
         wait_until(lambda: b"full=1" in first.call("INFO"), "the first node knows", DEADLINE_S)
         self.check(first.port, {"status": (1, f"{second.name}: maxmemory is reached")})
         for node in nodes.nodes:
             node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
         limit = int(second.info("memory")["used_memory"]) + 2**21
-        second.call("CONFIG", "SET", "maxmemory", limit)
+        second.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", limit)
         wait_until(lambda: b"full=1" not in first.call("INFO"), "it has room", DEADLINE_S)
         self.check(first.port, {"restore": (1, "has evicted|OOM")})
 

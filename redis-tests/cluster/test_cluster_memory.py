@@ -40,7 +40,7 @@ class FullNode(ClusterTest):
         """The full node may keep so much of its data."""
         dataset = int(self.full.info("memory")["used_memory_dataset"])
         limit = int(self.used() - (1 - share) * dataset)
-        self.assertEqual(self.full.ask("CONFIG", "SET", "maxmemory", str(limit)), "OK")
+        self.assertEqual(self.full.ask("CLUSTER", "CONFIG", "LOCAL", "maxmemory", str(limit)), "OK")
 
     def evicted(self):
         """By each node."""
@@ -66,7 +66,7 @@ class FullNode(ClusterTest):
         self.cluster.wait(lambda: len(self.write(0, 100)) == 100, "all partitions are full", 10)
         self.assertEqual(self.write(0, 100)[0], FULL)
         self.assertEqual(self.keys(), KEYS)
-        self.assertEqual(self.full.ask("CONFIG", "SET", "maxmemory", "0"), "OK")
+        self.assertEqual(self.full.ask("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "0"), "OK")
         self.cluster.wait(lambda: not self.write(0, 100), "there is room", 10)
 
 

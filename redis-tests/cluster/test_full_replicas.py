@@ -103,7 +103,7 @@ class FullReplicas(ClusterTest):
 
     def test_nothing_is_evicted_for_a_replica_without_maxmemory(self):
         primary, *_ = self.start(LARGE, SMALL)
-        primary.call("CONFIG", "SET", "maxmemory", "500mb")
+        primary.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "500mb")
         with primary.client() as client:
             client.call("CONSISTENCY", "ALL")
             keys = 0

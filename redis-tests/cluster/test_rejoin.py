@@ -95,7 +95,7 @@ class Rejoin(ClusterTest):
     def test_a_member_that_was_forgotten_while_it_ran_keeps_its_settings(self):
         cluster = self.quickly_healing_cluster()
         node = cluster.nodes[2]
-        node.call("CONFIG", "SET", "requirepass", "password")
+        node.call("CLUSTER", "CONFIG", "LOCAL", "requirepass", "password")
         node.login = ("default", "password")
         node.hold()
         cluster.wait_agreed(3, REJOIN_S, among=cluster.others(node))

@@ -11,7 +11,7 @@ class Room(ClusterTest):
     def test_keys_without_expiry_must_fit_into_a_new_node(self):
         cluster = self.cluster(1, "--maxmemory-policy", "volatile-lru")
         first, = cluster.nodes
-        first.call("CONFIG", "SET", "maxmemory", "100mb")
+        first.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "100mb")
         for key in range(100):
             first.call("SET", key, bytes(120_000))
         first.call("EXPIRE", 0, 3600)

@@ -17,7 +17,8 @@ class InterruptedLoadTest(MovingTest, Restoring):
                 with node.client() as ours:
                     used = int(info_of(node, "memory")["used_memory"])
                     # So small a standby may take twice its maxmemory.
-                    ours.call("CONFIG", "SET", "maxmemory", (used + 3_000_000) // 2)
+                    command = ("CLUSTER", "CONFIG", "LOCAL") if nodes[1:] else ("CONFIG", "SET")
+                    ours.call(*command, "maxmemory", (used + 3_000_000) // 2)
             client.call("DEBUG", "POPULATE", KEYS, "key", 50_000)
             client.call("DEBUG", "CHANGE-REPL-ID")
             client.call("CLIENT", "KILL", "TYPE", "replica")

@@ -104,7 +104,7 @@ class Changed(ClusterTest):
         cluster = self.cluster(5)
         asked, gone = cluster.nodes[0], cluster.nodes[3:]
         asked.ask(*set_all("old"))
-        asked.ask("CONFIG", "SET", "atomic-multi-key-commands", "no")
+        asked.ask("CLUSTER", "CONFIG", "LOCAL", "atomic-multi-key-commands", "no")
         names = {node.name for node in gone}
         served = [key for key in KEYS if not names <= set(holders(asked, key))]
         self.assertLess(len(served), len(KEYS))
@@ -123,7 +123,7 @@ class Changed(ClusterTest):
                          "^-UNCERTAIN the command was applied to only some of the keys")
         for client, words in zip(clients, reads):
             self.assertRegex(client.read().raw, b"^-(NOPRIMARY|UNAVAILABLE) ", words[0])
-        asked.ask("CONFIG", "SET", "atomic-multi-key-commands", "writes")
+        asked.ask("CLUSTER", "CONFIG", "LOCAL", "atomic-multi-key-commands", "writes")
         self.assertRegex(asked.reply(*set_all("whole or not at all")), "^-(NOPRIMARY|UNCERTAIN) ")
         self.assertEqual(asked.ask("MGET", *served), ["new"] * len(served))
 

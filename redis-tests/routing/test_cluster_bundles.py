@@ -90,7 +90,7 @@ class Bundles(FollowingTest):
         self.assertEqual(self.pipeline([*writes, ("WAIT", 2, 0)]), [b"OK", b"OK", 2])
         self.assertEqual([follower.next_write(), follower.next_write()], writes)
         self.assertIn("calls=2,", self.primary.info("commandstats")["cmdstat_set"])
-        self.primary.call("CONFIG", "SET", "maxmemory", 1)
+        self.primary.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", 1)
         self.assertEqual(self.pipeline([("SET", "a", 5), ("GET", "a"), ("DEL", "b")]),
                          [b"-OOM", b"1", 1])
         self.assertEqual(counter(self.spare, "request_bundle_commands"), before + 5)
@@ -142,7 +142,7 @@ class Bundles(FollowingTest):
 
     def test_each_command_runs_once_if_the_primary_is_killed(self):
         self.nodes.wait_settled()
-        self.spare.call("CONFIG", "SET", "request-timeout", 20_000)
+        self.spare.call("CLUSTER", "CONFIG", "LOCAL", "request-timeout", 20_000)
         self.primary.call("FAULT", "DELAY", 20, "TO", "ALL")
         with self.spare.client() as client:
             client.send_raw((encode(("INCR", "n")) + encode(("GET", "n"))) * 2000)

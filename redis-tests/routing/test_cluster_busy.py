@@ -40,7 +40,7 @@ class ThreeNodes(unittest.TestCase):
         return next(key for key in keys if self.three.primary_of(key) is self.busy)
 
     def limit(self, threshold_ms, failover_delay_ms=0):
-        self.busy.call("CONFIG", "SET", "busy-reply-threshold", threshold_ms,
+        self.busy.call("CLUSTER", "CONFIG", "LOCAL", "busy-reply-threshold", threshold_ms,
                        "busy-failover-delay", failover_delay_ms)
 
     def begin(self, *words):
@@ -87,7 +87,8 @@ class Busy(ThreeNodes):
 
     def test_a_kill_finds_a_script_that_has_only_just_begun(self):
         for runner in self.three.nodes:  # one of them is the sequencer
-            runner.call("CONFIG", "SET", "busy-reply-threshold", 300, "busy-failover-delay", 0)
+            runner.call("CLUSTER", "CONFIG", "LOCAL", "busy-reply-threshold", 300,
+                        "busy-failover-delay", 0)
             key = next(key for key in map(str, self.numbers)
                        if self.three.primary_of(key) is runner)
             with runner.client() as caller, self.three.others(runner)[0].client() as killer:

@@ -262,7 +262,7 @@ class ThreeNodes(Clients):
                               (("port", 1), "specific to a node"), (("dir", "/tmp"), "immutable"),
                               (("tls-cert-file", "x"), "specific to a node"),
                               (("rack", "a"), "specific to a node"), (("timeout", 8), "duplicate"),
-                              (("requirepass", "x"), "secrets"), (("appendonly", "no"), "start"),
+                              (("requirepass", "x"), "secrets"),
                               (("consistency", "ONE"), "separate command"), (("hz",), "syntax"),
                               (("masteruser", "x" * 5000), "4 KiB")):
             with self.subTest(words[0]):
@@ -272,8 +272,9 @@ class ThreeNodes(Clients):
 
     def test_config_help_lists_the_actions(self):
         lines = self.first.ask("CLUSTER", "CONFIG", "help")
-        self.assertEqual([line.split()[0] for line in lines[1::2]], ["GET", "SET", "UNSET", "HELP"])
-        for action in ("GET", "SET", "UNSET"):
+        self.assertEqual([line.split()[0] for line in lines[1::2]],
+                         ["GET", "SET", "LOCAL", "UNSET", "HELP"])
+        for action in ("GET", "SET", "LOCAL", "UNSET"):
             self.assertIn("wrong number of arguments for 'cluster|config'",
                           self.first.reply("CLUSTER", "CONFIG", action))
 

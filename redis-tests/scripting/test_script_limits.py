@@ -144,21 +144,22 @@ class ThreeNodes(unittest.TestCase):
     def setUp(self):
         self.three.wait_settled()
         self.primary, self.other, self.third = self.three.primary_first("k")
-        self.primary.call("CONFIG", "SET", "busy-reply-threshold", 100, "busy-failover-delay", 100)
+        self.primary.call("CLUSTER", "CONFIG", "LOCAL", "busy-reply-threshold", 100,
+                          "busy-failover-delay", 100)
         self.other.call("SET", "k", "old")
 
     def wait_for(self, node, words, reply):
         self.three.wait(lambda: reply in node.reply(*words), f"{words} gets {reply}", RETURN_S)
 
     def test_a_runaway_script_is_undone(self):
-        self.primary.call("CONFIG", "SET", "busy-reply-threshold", 0)
+        self.primary.call("CLUSTER", "CONFIG", "LOCAL", "busy-reply-threshold", 0)
         self.assertRegex(self.other.reply("EVAL", PUSH_FOREVER, 1, "jobs").encode(), UNDONE)
         self.assertEqual(self.third.call("EXISTS", "jobs"), 0)
 
     def test_generated_scripts_leave_room_for_keys(self):
         self.addCleanup(self.other.call, "SCRIPT", "FLUSH")
-        self.addCleanup(self.third.call, "CONFIG", "SET", "maxmemory", "24mb")
-        self.third.call("CONFIG", "SET", "maxmemory", "12mb")
+        self.addCleanup(self.third.call, "CLUSTER", "CONFIG", "LOCAL", "maxmemory", "24mb")
+        self.third.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "12mb")
         replies = [self.other.reply("SCRIPT", "LOAD", generated(n)) for n in range(20)]
         self.assertRegex(replies[-1], "^-OOM the script cache is full")
         names = [reply.split()[1] for reply in replies if reply.startswith("$")]

@@ -218,11 +218,11 @@ class ThreeNodes(SharedCluster):
         refused = [b"+OK", b"-OOM", b"+QUEUED", b"+QUEUED", b"-EXECABORT"]
         self.configure("maxmemory", 1, [self.entrance])
         self.assertEqual(replies(), refused)
-        self.entrance.call("CONFIG", "SET", "maxmemory", 0)
+        self.entrance.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", 0)
         wait_until(lambda: replies()[-1] == b"*3", "there is room again")
         self.configure("maxmemory", 1, [self.third])
         wait_until(lambda: replies() == refused, "the entrance knows of the full node")
-        self.third.call("CONFIG", "SET", "maxmemory", 0)
+        self.third.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", 0)
         wait_until(lambda: replies()[-1] == b"*3", "there is room again")
 
     def test_min_replicas_to_write_of_one_primary_refuses_the_whole_transaction(self):

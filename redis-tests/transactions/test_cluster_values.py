@@ -150,7 +150,8 @@ class Pins(FiveNodes):
         return self.client.read(MOVE_S).raw
 
     def set_maxmemory(self, size):
-        self.sequencer.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", size)
+        self.sequencer.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory-policy", "allkeys-lru",
+                            "maxmemory", size)
         # The timer that samples this rate also reports the node's memory limit.
         rate = self.sequencer.info("stats")["instantaneous_output_kbps"]
         wait_until(lambda: self.sequencer.info("stats")["instantaneous_output_kbps"] != rate,
@@ -191,8 +192,8 @@ class PlainCommands(FiveNodes):
 
     def fill_memory(self):
         for node in self.nodes.up:
-            node.call("CONFIG", "SET", "maxmemory", 1)
-            self.addCleanup(node.call, "CONFIG", "SET", "maxmemory", 0)
+            node.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", 1)
+            self.addCleanup(node.call, "CLUSTER", "CONFIG", "LOCAL", "maxmemory", 0)
 
     def test_a_large_hash_with_field_ttls_is_deleted_without_its_value(self):
         key = self.new_key()

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
@@ -16,6 +18,7 @@
 #include "config/declared/overrides.h"
 #include "config/map_config.h"
 #include "config/map_settings.h"
+#include "config/map_users.h"
 #include "server/exec/node_context.h"
 #include "server/settings/client_port.h"
 #include "view/barrier.h"
@@ -39,14 +42,12 @@ static_assert(topology::kSettingValueMax == 4096);
 // Returns why the setting can't be set for all nodes, or an empty string if it can.
 std::string_view why_not_cluster_wide(const SettingRow& row) {
   if (row.has(sensitive)) {
-    return "the cluster map stores no secrets: use ACL SETUSER, or CONFIG SET on each node";
+    return "the cluster map stores no secrets: use CLUSTER CONFIG LOCAL on each node";
   }
+  if (row.has(all_nodes)) return {};
   if (row.group == SettingGroup::encryption ||
       std::ranges::find(kPerNodeSettings, row.name) != kPerNodeSettings.end()) {
     return "it is specific to a node: use CONFIG SET on that node";
-  }
-  if (row.name == "appendonly") {
-    return "a node needs it at startup, before it has the cluster map: use CONFIG SET on each node";
   }
   if (row.is_fixed() && !row.has(in_map)) return "can't set immutable config";
   return {};
@@ -109,30 +110,80 @@ void propose_unattended(NodeView& node, const ChangeStep& step, int tries_left) 
       });
 }
 
-// Replaces entries in one change, and replies.
+// Returns true if these values were set at the map's `version` or later.
+// Cluster clients send CONFIG SET to all nodes at once, whose changes would make each other stale.
+bool has_entries(NodeView& node, std::span<const ConfigEntry> wanted, LogIndex version) {
+  const std::vector<ConfigEntry> entries = config_entries(node.runtime.cluster()->map());
+  return std::ranges::all_of(wanted, [&](const ConfigEntry& entry) {
+    const auto found = std::ranges::find(entries, entry.name, &ConfigEntry::name);
+    return found != entries.end() && found->value == entry.value && found->version >= version;
+  });
+}
+
+// Replaces entries in one change, and replies. `on_committed` runs before the reply.
 void replace_config_entries(ContextOf<NodeView> context, const std::vector<std::string>& names,
-                            std::vector<ConfigEntry> added) {
+                            const std::vector<ConfigEntry>& added,
+                            const std::function<void()>& on_committed = {}) {
+  NodeView& node = context.node();
   const auto is_too_large = std::make_shared<bool>(false);  // shared by the step and its sequel
-  const ChangeStep step = replace_entries_step(names, std::move(added), is_too_large);
+  const ChangeStep step = [&node, added, since = node.runtime.cluster()->map().version,
+                           replace = replace_entries_step(names, added, is_too_large)](
+                              const topology::ClusterMap& map) {
+    return !added.empty() && has_entries(node, added, since) ? std::nullopt : replace(map);
+  };
   const ChangeStep record = [names](const topology::ClusterMap& map) {
     return record_override(map, names);
   };
   if (!context.may_block()) {
     constexpr int kRetries = 4;
-    propose_unattended(context.node(), record, kRetries);
-    propose_unattended(context.node(), step, kRetries);
+    propose_unattended(node, record, kRetries);
+    propose_unattended(node, step, kRetries);
     return context.reply().ok();
   }
   change_map(context, {record, step}, {},
-             [&node = context.node(), names, is_too_large](const ChangeDone& done) {
-               if (!*is_too_large) return await_settings(node, names, done);
-               // The client can't be unblocked from within its own command.
-               static_cast<void>(node.runtime.env().timers.schedule(
-                   0, [done] { done(std::string(kConfigTooLarge)); }));
+             [&node, names, is_too_large, on_committed](const ChangeDone& done) {
+               if (*is_too_large || node.shared_data == nullptr) {
+                 // The client can't be unblocked from within its own command.
+                 const std::string error(*is_too_large ? kConfigTooLarge : "");
+                 static_cast<void>(node.runtime.env().timers.schedule(0, [=] { done(error); }));
+                 return;
+               }
+               await_settings(node, names, [done, on_committed](const std::string& error) {
+                 if (on_committed) on_committed();
+                 done(error);
+               });
              });
 }
 
-void set_cluster_config(ContextOf<NodeView> context) {
+// Returns an entry for each of Quoris's settings among the changes, or the error to reply with.
+Result<std::vector<ConfigEntry>> entries_for(NodeView& node,
+                                             std::span<const Settings::Change> changes) {
+  Settings trial = node.runtime.settings();
+  const Status valid = trial.change(changes, [](const SettingRow& /*row*/) { return ok(); });
+  if (!valid) return valid.error();
+  if (!trial.values().key_groups.empty() && serves_slots(trial.values()) &&
+      !serves_slots(node.runtime.values())) {
+    return config_set_failed("cluster-client-mode", kGroupsExcludeSlots);
+  }
+  std::vector<ConfigEntry> entries;
+  for (const Settings::Change& change : changes) {
+    // A setting of Redis that has no effect here is accepted, but not worth a place in the map.
+    const SettingRow* const row = find_setting(change.name);
+    if (row == nullptr) continue;
+    entries.push_back(
+        {.name = std::string(row->name), .value = format_setting(*row, trial.values())});
+  }
+  return entries;
+}
+
+std::vector<std::string> names_of(std::span<const ConfigEntry> entries) {
+  std::vector<std::string> names;
+  names.reserve(entries.size());
+  for (const ConfigEntry& entry : entries) names.push_back(entry.name);
+  return names;
+}
+
+void set_cluster_config(ContextOf<NodeView> context, bool is_local) {
   NodeView& node = context.node();
   const auto words = context.arguments().subspan(kFirstConfigArgument);
   if (words.size() % 2 != 0) return context.reply().error(command::errors::kSyntax);
@@ -142,31 +193,31 @@ void set_cluster_config(ContextOf<NodeView> context) {
         changes.emplace_back(Settings::Change{.name = words[i], .value = words[i + 1]});
     const SettingRow* const row = find_setting(change.name);
     if (row == nullptr) continue;
-    if (const std::string_view why = why_not_cluster_wide(*row); !why.empty()) {
-      return context.reply().error(config_set_failed(change.name, why).message);
-    }
+    std::string_view why = is_local ? "" : why_not_cluster_wide(*row);
+    if (is_local && row->has(in_map)) why = "it is stored in the cluster map: use CONFIG SET";
+    if (!why.empty()) return context.reply().error(config_set_failed(change.name, why).message);
     if (!row->has(in_map)) continue;
     return change_in_map(context, change, words.size() == 2,
                          [&node](const ChangeDone& done) { await_settings(node, {}, done); });
   }
-  Settings trial = node.runtime.settings();
-  const Status valid = trial.change(changes, [](const SettingRow& /*row*/) { return ok(); });
-  if (!valid) return context.reply().error(valid.error().message);
-  if (!trial.values().key_groups.empty() && serves_slots(trial.values()) &&
-      !serves_slots(node.runtime.values())) {
-    return context.reply().error(
-        config_set_failed("cluster-client-mode", kGroupsExcludeSlots).message);
+  if (is_local) {
+    if (change_own_settings(context, changes)) context.reply().ok();
+    return;
   }
-  std::vector<std::string> names;
-  std::vector<ConfigEntry> entries;
-  for (const Settings::Change& change : changes) {
-    // A setting of Redis that has no effect here is accepted, but not worth a place in the map.
-    const SettingRow* const row = find_setting(change.name);
-    if (row == nullptr) continue;
-    names.emplace_back(row->name);
-    entries.push_back({.name = names.back(), .value = format_setting(*row, trial.values())});
-  }
-  replace_config_entries(context, names, std::move(entries));
+  const Result<std::vector<ConfigEntry>> entries = entries_for(node, changes);
+  if (!entries) return context.reply().error(entries.error().message);
+  replace_config_entries(context, names_of(*entries), *entries);
+}
+
+void warn_of_low_maxmemory(NodeView& node) {
+  const uint64_t limit = node.runtime.values().maxmemory;
+  const uint64_t used = node.storage.counted_memory();
+  if (limit == 0 || used <= limit) return;
+  node.runtime.log().write(
+      LogLevel::warning,
+      "maxmemory is now {} bytes, but {} are in use: depending on maxmemory-policy, keys are "
+      "evicted or writes that need memory are refused. Raise maxmemory or delete keys",
+      limit, used);
 }
 
 void unset_cluster_config(ContextOf<NodeView> context) {
@@ -215,6 +266,8 @@ void reply_config_help(ContextOf<NodeView> context) {
       "    Lists the matching settings that are set for all nodes.",
       "SET <name> <value> [<name> <value> ...]",
       "    Changes settings on all nodes, present and future.",
+      "LOCAL <name> <value> [<name> <value> ...]",
+      "    Changes settings on this node only, until it restarts.",
       "UNSET <name> [<name> ...]",
       "    Returns settings to each node's own value.",
   });
@@ -223,22 +276,70 @@ void reply_config_help(ContextOf<NodeView> context) {
 
 }  // namespace
 
-const Settings::Change* find_cluster_wide_change(NodeView& node, ClientPort port,
-                                                 std::span<const Settings::Change> changes) {
-  if (node.shared_data == nullptr || node.runtime.client_mode(port) == ClusterClientMode::slots) {
-    return nullptr;
+// A person who wonders later where the data went finds the reason in the log.
+void log_setting_change(NodeView& node, std::string_view client, const SettingRow& row) {
+  if (row.has(protects)) {
+    const std::string value = format_setting(row, node.runtime.values());
+    node.runtime.log().write(
+        LogLevel::warning, "CONFIG SET by client {}: {} is now {}", client, row.name,
+        row.has(sensitive) ? (value.empty() ? "empty" : "a new value (not logged)")
+                           : shown_word(value));
   }
-  const auto found = std::ranges::find_if(changes, [](const Settings::Change& change) {
-    return equals_ignoring_case(change.name, "notify-keyspace-events");
-  });
-  return found == changes.end() ? nullptr : &*found;
+  if (row.name == "maxmemory") warn_of_low_maxmemory(node);
 }
 
-void set_on_all_nodes(ContextOf<NodeView> context, const Settings::Change& change) {
-  const Result<std::string> value = context.node().runtime.settings().parsed(change);
-  if (!value) return context.reply().error(value.error().message);
-  const std::string name(find_setting(change.name)->name);
-  replace_config_entries(context, {name}, {{.name = name, .value = *value}});
+bool change_own_settings(ContextOf<NodeView> context, std::span<const Settings::Change> changes) {
+  NodeView& node = context.node();
+  std::vector<const SettingRow*> changed;
+  const Status status = node.runtime.settings().change(changes, [&](const SettingRow& row) {
+    changed.push_back(&row);
+    if (row.name == "requirepass" && has_default_user_in_map(node)) {
+      return Status(Error{Errc::invalid_argument,
+                          "the default user is stored in the cluster map: use CONFIG SET"});
+    }
+    return apply_on_edge(node, row);
+  });
+  if (!status) {
+    context.reply().error(status.error().message);
+    return false;
+  }
+  node.owner.settings_changed();
+  const std::string client = context.session().stream().peer_address();
+  for (const SettingRow* row : changed) log_setting_change(node, client, *row);
+  return true;
+}
+
+void change_member_settings(ContextOf<NodeView> context,
+                            std::span<const Settings::Change> changes) {
+  NodeView& node = context.node();
+  Result<std::vector<ConfigEntry>> entries = entries_for(node, changes);
+  if (!entries) return context.reply().error(entries.error().message);
+  std::vector<Settings::Change> own;
+  std::vector<const SettingRow*> changed;
+  std::vector<ConfigEntry> shared;
+  auto next = entries->begin();
+  for (const Settings::Change& change : changes) {
+    const SettingRow* const row = find_setting(change.name);
+    const ConfigEntry* const entry = row == nullptr ? nullptr : &*next++;
+    const bool is_shared = entry != nullptr && row->has(all_nodes) &&
+                           !QUORIS_PLANTED("config: CONFIG SET changes one node");
+    if (!is_shared || !context.may_block()) own.push_back(change);
+    if (!is_shared) continue;
+    const bool is_new = entry->value != format_setting(*row, node.runtime.values());
+    if (const std::string_view why = why_not_cluster_wide(*row); !why.empty()) {
+      if (is_new) return context.reply().error(config_set_failed(change.name, why).message);
+      continue;
+    }
+    shared.push_back(*entry);
+    if (is_new) changed.push_back(row);
+  }
+  if (!own.empty() && !change_own_settings(context, own)) return;
+  if (shared.empty()) return context.reply().ok();
+  replace_config_entries(context, names_of(shared), shared,
+                         [&node, changed, client = context.session().stream().peer_address()] {
+                           for (const SettingRow* row : changed)
+                             log_setting_change(node, client, *row);
+                         });
 }
 
 void redact_secrets(ContextOf<NodeView> context, size_t first) {
@@ -265,14 +366,15 @@ void handle_cluster_config(ContextOf<NodeView> context) {
     if (command::is(action, "HELP")) return reply_config_help(context);
     return context.reply().error(command::errors::wrong_arity("cluster|config"));
   }
-  if (!is_get && !is_unset && !command::is(action, "SET")) {
+  const bool is_local = command::is(action, "LOCAL");
+  if (!is_get && !is_unset && !is_local && !command::is(action, "SET")) {
     return context.reply().error(command::errors::bad_subcommand_call("CONFIG", "CLUSTER"));
   }
   if (!may_use_config(context, is_get ? "GET" : "SET")) return;
   if (is_get) return get_cluster_config(context);
-  if (!may_query_members(context)) return;
+  if (!is_local && !may_query_members(context)) return;
   if (is_unset) return unset_cluster_config(context);
-  set_cluster_config(context);
+  set_cluster_config(context, is_local);
 }
 
 }  // namespace quoris::server

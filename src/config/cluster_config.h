@@ -1,23 +1,26 @@
-// CLUSTER CONFIG SET, UNSET and GET: settings for all nodes, which map_config.h applies.
+// What CONFIG SET changes, and CLUSTER CONFIG: settings for all nodes, which map_config.h applies.
 #pragma once
 
 #include <span>
 
 #include "server/exec/node_context.h"
-#include "server/runtime/caller.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::server {
 
 struct NodeView;
 
-// Returns the change that a plain CONFIG SET makes on all nodes, or null. Applications turn
-// keyspace events on themselves, and each key's events come from its primary.
-[[nodiscard]] const Settings::Change* find_cluster_wide_change(
-    NodeView& node, ClientPort port, std::span<const Settings::Change> changes);
+// Changes this node's settings. Writes an error and returns false if it changes nothing.
+[[nodiscard]] bool change_own_settings(ContextOf<NodeView> context,
+                                       std::span<const Settings::Change> changes);
 
-// Makes that change, and replies. Inside MULTI the reply does not wait for it.
-void set_on_all_nodes(ContextOf<NodeView> context, const Settings::Change& change);
+// Does the work of CONFIG SET on a member, and replies: rows with `all_nodes` change on all nodes,
+// and others on this one. Inside MULTI the reply does not wait for the other nodes.
+// REQUIRES: the changes leave `requirepass` and the rows with `in_map` as they are.
+void change_member_settings(ContextOf<NodeView> context, std::span<const Settings::Change> changes);
+
+// Logs a client's change of a setting on which data or access depend.
+void log_setting_change(NodeView& node, std::string_view client, const SettingRow& row);
 
 // Hides the secrets among the names and values that begin at argument `first`.
 void redact_secrets(ContextOf<NodeView> context, size_t first);

@@ -186,7 +186,7 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
 }
 
 void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
-                     std::span<const std::string_view> rules) {
+                     std::span<const std::string_view> rules, std::function<void()> on_applied) {
   if (!may_change(context)) return;
   const std::vector<std::string> named = {std::string(name)};
   const std::vector<User> own = own_users(named);
@@ -231,8 +231,9 @@ void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
   steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
   change_map(
       context, std::move(steps),
-      [draft](resp::ReplyWriter& out) {
+      [draft, on_applied = std::move(on_applied)](resp::ReplyWriter& out) {
         if (!draft->problem.empty()) return out.error(draft->problem);
+        if (on_applied) on_applied();
         out.ok();
       },
       await_members(context));

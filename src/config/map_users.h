@@ -43,9 +43,9 @@ class MapUsers {
   void load(const topology::ClusterMap& map, LogIndex before);
 
   // Applies ACL SETUSER rules to a user. They apply to the user's latest entry in the map, so
-  // concurrent clients do not overwrite each other's changes.
+  // concurrent clients do not overwrite each other's changes. `on_applied` precedes the OK.
   void apply(ContextOf<NodeView> context, std::string_view name,
-             std::span<const std::string_view> rules);
+             std::span<const std::string_view> rules, std::function<void()> on_applied = {});
 
   // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
   // applied that, the client gets OK or what `reply` writes.
@@ -73,7 +73,7 @@ class MapUsers {
   std::vector<std::string> pending_passwords_;  // as last applied
 };
 
-// Returns true if the map defines the default user. CONFIG SET can't change its password then.
+// Returns true if the map defines the default user. No node's `requirepass` applies then.
 [[nodiscard]] bool has_default_user_in_map(NodeView& node);
 
 [[nodiscard]] std::optional<access::User> default_user_in(const topology::ClusterMap& map);

@@ -96,7 +96,7 @@ TEST_CASE("aging: closed clients leave the tracking table, and open ones stay", 
 
 TEST_CASE("aging: rate limits forget an address that has gone quiet", "[sim]") {
   WaitBench bench;
-  REQUIRE(bench.ask(bench.waiter, "CONFIG SET rate-limit-address 10") == "+OK\r\n");
+  REQUIRE(bench.ask(bench.waiter, "CLUSTER CONFIG LOCAL rate-limit-address 10") == "+OK\r\n");
   bench.ask(bench.beside, "GET a");
   CHECK(size_of(bench, 0, "rate_buckets") > 0);
   bench.run(2 * kUsPerSecond);

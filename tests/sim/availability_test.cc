@@ -119,7 +119,8 @@ TEST_CASE("request-timeout: it decides when a command without a primary fails", 
     return got[0];
   };
   const auto set = [&](uint64_t us) {
-    return ask({"CONFIG", "SET", "request-timeout", std::to_string(us / kUsPerMs)}).is_ok();
+    return ask({"CLUSTER", "CONFIG", "LOCAL", "request-timeout", std::to_string(us / kUsPerMs)})
+        .is_ok();
   };
   const auto check_fails_after = [&](uint64_t us) {
     const Reply reply = ask({"INCR", key});

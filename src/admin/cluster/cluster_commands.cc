@@ -278,8 +278,10 @@ void handle_cluster_help(NodeContext& context) {
       "    Ends the report of a possible loss of acknowledged writes.",
       "CANCEL",
       "    Cancels pending LEAVE, REMOVE, and changes of weights, racks or replication factor.",
-      "CONFIG SET <name> <value> [<name> <value> ...]|UNSET <name> [<name> ...]|GET <pattern>",
-      "    Changes settings on all nodes, returns them to each node's own value, or lists them.",
+      "CONFIG SET|LOCAL <name> <value> [<name> <value> ...]|UNSET <name> [<name> ...]|GET "
+      "<pattern>",
+      "    Changes settings on all nodes or this one, returns them to each node's own, or lists "
+      "them.",
       "COUNTKEYSINSLOT <slot>",
       "    Counts this node's keys in the slot. Scans every key.",
       "FAILOVER [<node>]",

@@ -5,14 +5,16 @@
 #include <string>
 #include <vector>
 
+#include "access/password.h"
 #include "access/user.h"
 #include "admin/modules.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "command/help.h"
 #include "config/cluster_config.h"
-#include "config/map_config.h"
 #include "config/map_settings.h"
 #include "config/map_users.h"
+#include "config/map_watch.h"
 #include "server/exec/node_context.h"
 #include "server/settings/client_port.h"
 #include "server/settings/config_file.h"
@@ -23,30 +25,6 @@ namespace quoris::server {
 namespace {
 
 constexpr std::string_view kNoConfigFile = "ERR The server is running without a config file";
-
-void warn_of_low_maxmemory(Modules& node) {
-  const uint64_t limit = node.runtime.values().maxmemory;
-  if (limit == 0) return;
-  const uint64_t used = node.storage.counted_memory();
-  if (used <= limit) return;
-  node.runtime.log().write(
-      LogLevel::warning,
-      "maxmemory is now {} bytes, but {} are in use: depending on maxmemory-policy, keys are "
-      "evicted or writes that need memory are refused. Raise maxmemory or delete keys",
-      limit, used);
-}
-
-// A person who wonders later where the data went finds the reason in the log.
-void log_change(NodeContext& context, const SettingRow& row) {
-  if (!row.has(protects)) return;
-  Modules& node = context.node();
-  const std::string value = format_setting(row, node.runtime.values());
-  node.runtime.log().write(LogLevel::warning, "CONFIG SET by client {}: {} is now {}",
-                           context.session().stream().peer_address(), row.name,
-                           row.has(sensitive)
-                               ? (value.empty() ? "empty" : "a new value (not logged)")
-                               : shown_word(value));
-}
 
 // Clients ask for it to detect a cluster. It is no setting here: it mirrors INFO's cluster_enabled.
 void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>& found) {
@@ -74,6 +52,41 @@ void hide_secrets(NodeContext& context, std::vector<Settings::NamedText>& found)
     const SettingRow* const row = find_setting(each.first);
     return row != nullptr && row->has(sensitive);
   });
+}
+
+// A member changes the password in the cluster map's default user. Returns true if it replies.
+bool set_password_in_map(NodeContext& context, std::span<const Settings::Change> changes) {
+  Modules& node = context.node();
+  const SettingRow& row = *find_setting("requirepass");
+  const auto change = std::ranges::find(
+      changes, &row, [](const Settings::Change& each) { return find_setting(each.name); });
+  if (change == changes.end()) return false;
+  const auto refuse = [&](std::string_view reason) {
+    context.reply().error(config_set_failed(change->name, reason).message);
+    return true;
+  };
+  // The value that this node has may have been replaced through another node.
+  const bool is_same = change->value == node.runtime.values().requirepass;
+  if (is_same && (changes.size() > 1 || !context.may_block())) return false;
+  if (is_same && change->value.empty() && !has_default_user_in_map(node)) return false;
+  if (changes.size() > 1) return refuse("it changes all nodes: set it in a separate command");
+  if (!context.may_block()) return refuse("it changes all nodes, and can't be set inside MULTI");
+  const Result<std::string> password = node.runtime.settings().parsed(*change);
+  if (!password) {
+    context.reply().error(password.error().message);
+    return true;
+  }
+  const std::string rule = password->empty() ? "nopass" : '#' + access::hash_password(*password);
+  node.map_watch->users.apply(
+      context, access::User::kDefaultName, std::to_array<std::string_view>({"resetpass", rule}),
+      [&node, &row, value = *password, client = context.session().stream().peer_address()] {
+        const Settings::Change own{.name = row.name, .value = value};
+        static_cast<void>(
+            node.runtime.settings().change({&own, 1}, [](const SettingRow&) { return ok(); }));
+        node.exec.rights().note_password_in_force();
+        log_setting_change(node, client, row);
+      });
+  return true;
 }
 
 }  // namespace
@@ -109,34 +122,12 @@ void handle_config_set(NodeContext& context) {
 }
 
 void change_settings(NodeContext& context, std::span<const Settings::Change> changes) {
-  resp::ReplyWriter& reply = context.reply();
-  if (set_in_map(context, changes)) return;
-  Modules& node = context.node();
-  const Settings::Change* const cluster_wide =
-      find_cluster_wide_change(node, context.session().port, changes);
-  if (cluster_wide != nullptr && changes.size() == 1 && context.may_block()) {
-    return set_on_all_nodes(context, *cluster_wide);
+  const member::Member* const cluster = context.node().runtime.cluster();
+  if (cluster == nullptr || !cluster->is_member()) {
+    if (change_own_settings(context, changes)) context.reply().ok();
+  } else if (!set_in_map(context, changes) && !set_password_in_map(context, changes)) {
+    change_member_settings(context, changes);
   }
-  const uint64_t maxmemory = node.runtime.values().maxmemory;
-  std::vector<const SettingRow*> changed;
-  const Status status = node.runtime.settings().change(changes, [&](const SettingRow& row) {
-    changed.push_back(&row);
-    if (row.name == "requirepass" && has_default_user_in_map(node)) {
-      return Status(Error{
-          Errc::invalid_argument,
-          "the default user is stored in the cluster map: change it with ACL SETUSER default"});
-    }
-    return apply_on_edge(node, row);
-  });
-  if (!status) {
-    reply.error(status.error().message);
-    return;
-  }
-  for (const SettingRow* row : changed) log_change(context, *row);
-  node.owner.settings_changed();
-  if (node.runtime.values().maxmemory != maxmemory) warn_of_low_maxmemory(node);
-  if (cluster_wide != nullptr) return set_on_all_nodes(context, *cluster_wide);
-  reply.ok();
 }
 
 void handle_config_resetstat(NodeContext& context) {

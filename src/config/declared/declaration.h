@@ -15,8 +15,8 @@ namespace quoris::server {
 
 inline constexpr std::string_view kPasswordSetting = "requirepass";
 inline constexpr std::string_view kUserLinesSetting = "user";
-// Not a setting: a member announces it once CONFIG SET has changed its `requirepass`. The value is
-// a hash, or empty.
+// Not a setting: a member announces it once a command has changed only its own `requirepass`. The
+// value is a hash, or empty.
 inline constexpr std::string_view kChangedPassword = "changed-requirepass";
 inline constexpr std::string_view kNoDeclaredSource = "no one";
 

@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
+#include "config/map_users.h"
 #include "server/settings/client_port.h"
 #include "view/node_view.h"
 
@@ -72,8 +73,11 @@ void DeclaredSettings::announce_changed_password() {
   if (runtime_.values().requirepass == password_) return;
   password_ = runtime_.values().requirepass;
   topology::Declaration declaration = announced_;
-  declaration.push_back({.name = std::string(kChangedPassword),
-                         .value = password_.empty() ? "" : access::hash_password(password_)});
+  // The map's default user is the same on all nodes, whatever their settings are.
+  if (!default_user_in(cluster_.map())) {
+    declaration.push_back({.name = std::string(kChangedPassword),
+                           .value = password_.empty() ? "" : access::hash_password(password_)});
+  }
   cluster_.set_declaration(declaration);
 }
 

@@ -29,10 +29,12 @@ std::string format_bloom_error_rate(const SettingValues& values) {
 constexpr SettingRow kBloomSettingRows[] = {
     {.name = "bf-initial-size",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &SettingValues::bf_initial_size, .low = 1, .high = 1 << 30},
      .help = "Default capacity of a Bloom filter that BF.ADD, BF.MADD or BF.INSERT creates."},
     {.name = "bf-error-rate",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Custom{.parse = &parse_bloom_error_rate,
                     .format = &format_bloom_error_rate,
                     .allowed = "a number above 0 and below 1"},
@@ -40,6 +42,7 @@ constexpr SettingRow kBloomSettingRows[] = {
              "creates. As in Redis 8, a rate above 0.25 counts as 0.25."},
     {.name = "bf-expansion-factor",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &SettingValues::bf_expansion_factor, .low = 0, .high = 32'768},
      .help = "Default factor by which each layer of a new Bloom filter is larger than the one "
              "before. With 0, new filters are `NONSCALING`."},

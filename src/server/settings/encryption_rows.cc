@@ -67,7 +67,7 @@ constexpr SettingRow kEncryptionRows[] = {
      .help = "Directory of CA certificates, prepared with `openssl rehash`."},
     {.name = "tls-auth-clients",
      .group = SettingGroup::encryption,
-     .flags = on_edge,
+     .flags = on_edge | all_nodes,
      .kind = Choice{
          .names = kClientCertificates,
          .get = [](const V& values) { return static_cast<uint8_t>(values.tls_auth_clients); },
@@ -79,7 +79,7 @@ constexpr SettingRow kEncryptionRows[] = {
              "certificate is verified only if the client presents one."},
     {.name = "tls-auth-clients-user",
      .group = SettingGroup::encryption,
-     .flags = protects,
+     .flags = protects | all_nodes,
      .kind = Choice{
          .names = kCertificateFields,
          .get = [](const V& values) { return static_cast<uint8_t>(values.tls_auth_clients_user); },

@@ -9,6 +9,7 @@ using V = SettingValues;
 constexpr SettingRow kFollowerRows[] = {
     {.name = "repl-backlog-ttl",
      .group = SettingGroup::cluster,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::repl_backlog_ttl_s, .low = 0, .high = INT64_MAX},
      .help = "Seconds without a follower after which the journal is removed, so that writes no "
              "longer pay for it. A follower that returns later needs a full copy. 0: never."},

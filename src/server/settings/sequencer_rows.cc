@@ -14,15 +14,14 @@ constexpr std::string_view kDisconnectOnLossNames[] = {"auto", "yes", "no"};
 constexpr SettingRow kTransactionSettingRows[] = {
     {.name = "atomic-multi-key-commands",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = choice<&V::atomic_multi_key_commands>(kAtomicCommands),
      .help =
          "Which commands on several partitions run as transactions, which are atomic but don't "
          "scale with the number of nodes. `writes`: MSET, DEL and UNLINK at QUORUM and above. "
          "`yes`: also MGET, EXISTS, KEYS, DBSIZE, FLUSHDB and similar commands, at every level. "
          "`no`: none. `never`: none, and MGET, EXISTS and TOUCH need not show a single moment, "
-         "which suits caches. KEYS and flushes are also transactions with strict order. Set it on "
-         "all nodes, with `CLUSTER CONFIG SET`."},
+         "which suits caches. KEYS and flushes are also transactions with strict order."},
     {.name = "key-groups",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map | multi_word | adds_up,
@@ -51,7 +50,7 @@ constexpr SettingRow kTransactionSettingRows[] = {
              "them linearizable. `no`: it sends all reads to their primaries."},
     {.name = "request-timeout",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = Integer{.field = &V::request_timeout_ms, .low = 1'500, .high = 30'000},
      .help = "Milliseconds that a command waits without progress for a primary or a quorum before "
              "it fails. A transaction across partitions waits 2 s longer. Below the default, "
@@ -59,7 +58,7 @@ constexpr SettingRow kTransactionSettingRows[] = {
              "SET`, and keep it below the timeout of your clients."},
     {.name = "transaction-size-limit",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = MemorySize{.field = &V::transaction_size_limit, .low = kMiB, .high = 400 * kMiB},
      .help =
          "Maximum bytes that a transaction across partitions may write, or fetch from other "
@@ -70,14 +69,14 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "to this size."},
     {.name = "close-on-uncertain",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = YesNo{&V::close_on_uncertain},
      .help = "Closes the client's connection instead of replying `-UNCERTAIN`. To the client, "
              "this looks like a Redis crash. Most libraries then reconnect. If they also retry, "
              "a write may run twice."},
     {.name = "pubsub-counts-cluster",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = YesNo{&V::pubsub_counts_cluster},
      .help =
          "`yes`: PUBSUB and the reply of PUBLISH cover the subscribers of all nodes. `no`: only "
@@ -85,7 +84,7 @@ constexpr SettingRow kTransactionSettingRows[] = {
          "a client that adds up the counts of all nodes without sending READONLY."},
     {.name = "pubsub-disconnect-on-loss",
      .group = SettingGroup::cluster,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = choice<&V::pubsub_disconnect_on_loss>(kDisconnectOnLossNames),
      .help = "Disconnects this node's subscribers when a failed node or link may have lost their "
              "messages. Libraries then resubscribe, and reread what they wait for. Subscribers "

@@ -45,6 +45,8 @@ enum SettingFlag : uint32_t {
   not_in_redis = 1U << 8,  // and fixed: CONFIG SET takes the value that it has
   only_at_start = 1U << 10,  // CONFIG doesn't know it, as in Redis
   in_map = 1U << 9,  // a cluster's map has it (config/map_settings.h), also where it is fixed
+  // It decides results, durability or access, so CONFIG SET on a member changes all nodes.
+  all_nodes = 1U << 11,
 };
 
 // --- kinds of values -----------------------------------------------------------------------------
@@ -140,7 +142,7 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> encryption_rows();
 [[nodiscard]] std::span<const SettingRow> http_rows();
 [[nodiscard]] std::span<const SettingRow> memory_rows();
-[[nodiscard]] std::span<const SettingRow> set_encoding_rows();
+[[nodiscard]] std::span<const SettingRow> encoding_rows();
 [[nodiscard]] std::span<const SettingRow> bloom_setting_rows();
 [[nodiscard]] std::span<const SettingRow> command_log_rows();
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();

@@ -40,7 +40,8 @@ Settings have the same names and values as in Redis and Valkey. Their settings w
 
 Some settings are stored in the cluster map. `CONFIG SET` changes them, one at a time, for all nodes
 including those that join later; `rack` and `weight` apply to the node that you ask. A rolling
-restart with a new value also [changes them](operations.md#change-the-configuration).
+restart with a new value also [changes them](operations.md#change-the-configuration). `CONFIG SET`
+also [changes all nodes](operations.md#settings) where a setting's entry says so.
 
 Sizes take a unit: `k` is 1000 and `kb` 1024; likewise `m`, `mb`, `g` and `gb`. Unlike in Redis, a
 size that overflows 64 bits is refused. At startup, but not in `CONFIG SET`, a single size can also
@@ -82,6 +83,8 @@ std::string section(const SettingRow& row) {
   text += fmt::format("Default: {}. Values: {}.", default_of(row), allowed_values(row));
   if (row.has(in_map)) {
     text += " Stored in the cluster map.";
+  } else if (row.has(all_nodes) && (!row.has(sensitive) || row.name == "requirepass")) {
+    text += " `CONFIG SET` changes all nodes.";
   } else if (row.is_fixed()) {
     text += " Set at startup only.";
   }

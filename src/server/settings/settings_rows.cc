@@ -85,13 +85,13 @@ constexpr SettingRow kRows[] = {
      .help = "Permissions of the unix socket, octal as for chmod (`700`). 0: use the umask."},
     {.name = "protected-mode",
      .group = SettingGroup::network,
-     .flags = protects,
+     .flags = protects | all_nodes,
      .kind = YesNo{&V::protected_mode},
      .help = "Refuses clients from other machines while no password is set, so that a server is "
              "not exposed by accident."},
     {.name = "requirepass",
      .group = SettingGroup::network,
-     .flags = protects | sensitive,
+     .flags = protects | sensitive | all_nodes,
      .kind = Text{.field = &V::requirepass},
      .help = "Password that clients must send with AUTH or HELLO. Empty: no password. Choose a "
              "long one: passwords can be guessed at network speed. `ps` shows a flag briefly, so "
@@ -123,6 +123,7 @@ constexpr SettingRow kRows[] = {
      .help = "Maximum number of denied commands and logins in ACL LOG."},
     {.name = "acl-pubsub-default",
      .group = SettingGroup::network,
+     .flags = all_nodes,
      .kind = choice<&V::acl_pubsub_default>(kChannelDefaults),
      .help = "Default pub/sub channel permissions of a new user."},
     {.name = "rename-command",
@@ -148,6 +149,7 @@ constexpr SettingRow kRows[] = {
          "Each TLS or HTTP port also needs 512 for handshakes, or 64 under a low limit."},
     {.name = "maxmemory",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = MemorySize{.field = &V::maxmemory, .low = 0, .high = kUint64Max},
      .help = "Memory limit for data and clients. Above it, commands that may need memory evict "
              "keys by `maxmemory-policy` or fail with `-OOM`; reads and deletes still work. 0: "
@@ -156,6 +158,7 @@ constexpr SettingRow kRows[] = {
              "full, the primaries of its replicas evict keys or refuse writes."},
     {.name = "rate-limit-node",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::rate_limit_node, .low = 0, .high = kInt32Max},
      .help = "Maximum requests per second from all clients of this node, with bursts of one "
              "second's worth. 0: no limit. Excess requests get `-RATELIMITED retry after N ms`. "
@@ -163,10 +166,12 @@ constexpr SettingRow kRows[] = {
              "permissions are exempt."},
     {.name = "rate-limit-address",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::rate_limit_address, .low = 0, .high = kInt32Max},
      .help = "Like `rate-limit-node`, but per client address."},
     {.name = "rate-limit-user",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::rate_limit_user, .low = 0, .high = kInt32Max},
      .help = "Like `rate-limit-node`, but per user. An ACL rule such as `rate=100` overrides it. "
              "Clients that have not logged in count as `default`."},
@@ -188,7 +193,7 @@ constexpr SettingRow kRows[] = {
              "ON. Values below 128 KiB count as 128 KiB."},
     {.name = "maxmemory-policy",
      .group = SettingGroup::limits,
-     .flags = protects,
+     .flags = protects | all_nodes,
      .kind = choice<&V::maxmemory_policy>(kEvictionPolicies),
      .help = "Which keys are evicted at `maxmemory`: least recently used (`lru`), least "
              "frequently used (`lfu`), random, or soonest to expire (`ttl`). The `volatile` "
@@ -196,6 +201,7 @@ constexpr SettingRow kRows[] = {
              "IDLETIME or OBJECT FREQ works."},
     {.name = "maxmemory-samples",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::maxmemory_samples, .low = 1, .high = 64},
      .help = "Keys sampled per eviction. More samples are more accurate and cost more CPU."},
     {.name = "maxmemory-eviction-tenacity",
@@ -206,6 +212,7 @@ constexpr SettingRow kRows[] = {
              "background."},
     {.name = "client-query-buffer-limit",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = MemorySize{.field = &V::client_query_buffer_limit,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
@@ -226,6 +233,7 @@ constexpr SettingRow kRows[] = {
              "Classes that you omit keep their limits. For `replica`, see docs/followers.md."},
     {.name = "proto-max-bulk-len",
      .group = SettingGroup::limits,
+     .flags = all_nodes,
      .kind = MemorySize{.field = &V::proto_max_bulk_len,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
@@ -248,7 +256,7 @@ constexpr SettingRow kRows[] = {
              "persistence (`appendonly no` and `save \"\"`) it may be read-only."},
     {.name = "save",
      .group = SettingGroup::data,
-     .flags = on_edge | protects | multi_word | adds_up,
+     .flags = on_edge | protects | multi_word | adds_up | all_nodes,
      .kind = Custom{.parse = &special::parse_save,
                     .format = &special::format_save,
                     .lines = &special::save_lines,
@@ -259,19 +267,19 @@ constexpr SettingRow kRows[] = {
              "hourly pair applies until the log reaches a quarter of the last snapshot's size."},
     {.name = "stop-writes-on-bgsave-error",
      .group = SettingGroup::data,
-     .flags = protects,
+     .flags = protects | all_nodes,
      .kind = YesNo{&V::stop_writes_on_bgsave_error},
      .help = "Whether writes are refused after a failed snapshot, until one succeeds. Applies "
              "only if `save` points are set."},
     {.name = "appendonly",
      .group = SettingGroup::data,
-     .flags = on_edge | protects,
+     .flags = on_edge | protects | all_nodes,
      .kind = YesNo{&V::appendonly},
      .help = "Whether writes go to the append-only log before the reply is sent. `no`: only "
              "snapshots are kept."},
     {.name = "appendfsync",
      .group = SettingGroup::data,
-     .flags = protects,
+     .flags = protects | all_nodes,
      .kind = choice<&V::appendfsync>(kAppendFsync),
      .help = "When the log is fsynced. `always`: before the reply, with group commit. `everysec`, "
              "for caches: once a second; a power cut loses up to two seconds. `no`: left to the "
@@ -290,83 +298,32 @@ constexpr SettingRow kRows[] = {
              "the two halves take as much disk space as Redis's one log."},
     {.name = "lfu-log-factor",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::lfu_log_factor, .low = 0, .high = kInt32Max},
      .help = "How slowly the LFU counter grows: an access counts with probability 1 / ((counter "
              "- 5) * factor + 1), up to 255. A larger factor distinguishes better among hot "
              "keys, a smaller one among cold keys."},
     {.name = "lfu-decay-time",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::lfu_decay_time, .low = 0, .high = kInt32Max},
      .help = "Minutes after which the LFU counter is decremented. 0: never. A shorter time "
              "forgets formerly hot keys sooner; a longer one tolerates pauses in traffic."},
-    {.name = "hash-max-listpack-entries",
-     .alias = "hash-max-ziplist-entries",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::hash_max_listpack_entries, .low = 0, .high = kInt64Max},
-     .help = "Maximum number of fields of a hash with the `listpack` encoding, which saves memory "
-             "but is searched linearly and may be copied on a change. A larger hash becomes a "
-             "hash table at its next write, and stays one. A listpack never exceeds 32767 fields "
-             "or 1 MiB."},
-    {.name = "hash-max-listpack-value",
-     .alias = "hash-max-ziplist-value",
-     .group = SettingGroup::data,
-     .kind = MemorySize{.field = &V::hash_max_listpack_value,
-                        .low = 0,
-                        .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Maximum length in bytes of a field or value in a hash with the `listpack` encoding."},
-    {.name = "hll-sparse-max-bytes",
-     .group = SettingGroup::data,
-     .kind =
-         MemorySize{
-             .field = &V::hll_sparse_max_bytes, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Maximum size of a HyperLogLog in the sparse encoding, which is slower to update. "
-             "The dense encoding takes 12304 bytes."},
-    {.name = "zset-max-listpack-entries",
-     .alias = "zset-max-ziplist-entries",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::zset_max_listpack_entries, .low = 0, .high = kInt64Max},
-     .help = "Maximum number of members of a sorted set with the `listpack` encoding."},
-    {.name = "zset-max-listpack-value",
-     .alias = "zset-max-ziplist-value",
-     .group = SettingGroup::data,
-     .kind = MemorySize{.field = &V::zset_max_listpack_value,
-                        .low = 0,
-                        .high = static_cast<uint64_t>(kInt64Max)},
-     .help = "Maximum length in bytes of a member of a sorted set with the `listpack` encoding."},
-    {.name = "list-max-listpack-size",
-     .alias = "list-max-ziplist-size",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::list_max_listpack_size, .low = kInt32Min, .high = kInt32Max},
-     .help = "Size of a list's blocks: -1 to -5 mean 4, 8, 16, 32 and 64 KiB, and a positive "
-             "value is a number of items. Larger blocks take less memory per item; smaller ones "
-             "make changes in the middle cheaper."},
-    {.name = "list-compress-depth",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::list_compress_depth, .low = 0, .high = kInt32Max},
-     .help = "Accepted for compatibility, and ignored: lists are not compressed."},
-    {.name = "stream-node-max-bytes",
-     .group = SettingGroup::data,
-     .kind = MemorySize{.field = &V::stream_node_max_bytes, .low = 0, .high = uint64_t{kInt64Max}},
-     .help = "Maximum size of a block of stream entries, counted as in Redis. 0: no limit. An "
-             "approximate XTRIM removes whole blocks. Larger blocks take less memory per entry, "
-             "but slow down XDEL and lookups of single entries."},
-    {.name = "stream-node-max-entries",
-     .group = SettingGroup::data,
-     .kind = Integer{.field = &V::stream_node_max_entries, .low = 0, .high = kInt64Max},
-     .help = "Maximum number of entries in a stream's block. 0: no limit."},
     {.name = "stream-idmp-duration",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::stream_idmp_duration_s, .low = 1, .high = 86'400},
      .help = "Seconds for which a stream remembers an idempotency ID of `XADD IDMP`. XCFGSET "
              "overrides it per stream."},
     {.name = "stream-idmp-maxsize",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
      .help = "Maximum number of idempotency IDs of `XADD IDMP` that a stream remembers per "
              "producer. XCFGSET overrides it per stream."},
     {.name = "stream-idmp-always-show",
      .group = SettingGroup::data,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = YesNo{&V::stream_idmp_always_show},
      .help = "Whether XINFO STREAM has the idempotency fields of Redis 8.6 even for a stream that "
              "doesn't use them. Some older clients fail on these fields."},
@@ -375,13 +332,14 @@ constexpr SettingRow kRows[] = {
     {.name = "busy-reply-threshold",
      .alias = "lua-time-limit",
      .group = SettingGroup::commands,
+     .flags = all_nodes,
      .kind = Integer{.field = &V::busy_reply_threshold_ms, .low = 0, .high = kInt64Max},
      .help = "Milliseconds after which a running script counts as busy: other clients get "
              "`-BUSY`, and SCRIPT KILL and SHUTDOWN NOSAVE are accepted. 0: never, so clients "
              "wait until the script ends."},
     {.name = "busy-failover-delay",
      .group = SettingGroup::commands,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = Integer{.field = &V::busy_failover_delay_ms, .low = 0, .high = kInt64Max},
      .help =
          "In a cluster, a script is ended this many milliseconds after `busy-reply-threshold` if "
@@ -389,13 +347,13 @@ constexpr SettingRow kRows[] = {
          "disconnected. 0: never."},
     {.name = "script-time-limit",
      .group = SettingGroup::commands,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = Integer{.field = &V::script_time_limit_ms, .low = 0, .high = kInt64Max},
      .help = "Milliseconds after which a script or function is ended, and its writes are undone. "
              "0: no limit."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind = MemorySize{.field = &V::script_memory_limit,
                         .low = kMiB,
                         .high = static_cast<uint64_t>(kInt64Max)},
@@ -404,7 +362,7 @@ constexpr SettingRow kRows[] = {
              "writes are undone."},
     {.name = "script-undo-limit",
      .group = SettingGroup::commands,
-     .flags = not_in_redis,
+     .flags = not_in_redis | all_nodes,
      .kind =
          MemorySize{
              .field = &V::script_undo_limit, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
@@ -451,6 +409,7 @@ constexpr SettingRow kRows[] = {
 
     {.name = "notify-keyspace-events",
      .group = SettingGroup::commands,
+     .flags = all_nodes,
      .kind = Custom{.parse = &special::parse_events,
                     .format = &special::format_events,
                     .lines = &special::event_lines,
@@ -489,6 +448,7 @@ constexpr SettingRow kRows[] = {
     {.name = "replica-read-only",
      .alias = "slave-read-only",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = YesNo{&V::replica_read_only},
      .help = "Refuses writes from clients while REPLICAOF runs. With `no` they are accepted, but "
              "the source may overwrite them. It has no effect on a member that only reports the "
@@ -496,6 +456,7 @@ constexpr SettingRow kRows[] = {
     {.name = "replica-serve-stale-data",
      .alias = "slave-serve-stale-data",
      .group = SettingGroup::data,
+     .flags = all_nodes,
      .kind = YesNo{&V::replica_serve_stale_data},
      .help = "Serves reads while the link to the `replicaof` source is not up. With `no`, this "
              "node answers commands on data with -MASTERDOWN, also before its first sync."},
@@ -776,7 +737,7 @@ std::span<const SettingRow> setting_rows() {
     };
     insert_before("client-query-buffer-limit", memory_rows());
     insert_before("lfu-log-factor", retention_rows());
-    insert_before("zset-max-listpack-entries", set_encoding_rows());
+    insert_before("stream-idmp-duration", encoding_rows());
     insert_before("stream-idmp-duration", bloom_setting_rows());
     insert_before("enable-debug-command", search_setting_rows());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);

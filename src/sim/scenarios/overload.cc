@@ -174,7 +174,7 @@ class FullNodeScenario final : public FaultFreeScenario {
     }
     if (full_keys_.empty() || free_keys_.size() < 2) return;
     admin.pin(full);
-    admin.send({{"CONFIG", "SET", "maxmemory", "1"}}, [this](const Replies& replies) {
+    admin.send({{"CLUSTER", "CONFIG", "LOCAL", "maxmemory", "1"}}, [this](const Replies& replies) {
       expect_ok(replies[0]);
       for (size_t i = 0; i < kClients; ++i) {
         ScriptedClient& client = add_client();

@@ -2,12 +2,14 @@
 #include "config/map_users.h"
 
 #include <algorithm>
+#include <array>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
+#include "base/conditions/table.h"
 #include "cluster/topology/operator_settings.h"
-#include "tests/server/cluster/three_members.h"
+#include "tests/server/cluster/inline_client.h"
 
 namespace quoris::server::map_users_test {
 
@@ -66,14 +68,29 @@ TEST_CASE("users of a cluster: all together fit into what a newcomer is told", "
   CHECK(add(kMost) == "+OK\r\n");
 }
 
-TEST_CASE("the default user of a cluster: requirepass counts until the map has him",
+TEST_CASE("the default user of a cluster: CONFIG SET requirepass changes all nodes",
           "[server][rights]") {
   ThreeMembers members;
+  const auto accepting = [&members](std::string_view password) {
+    return std::ranges::count_if(std::array{0, 1, 2}, [&](size_t index) {
+      return members.machine(index).node().exec().rights().find("default")->may_log_in(password);
+    });
+  };
   CHECK(members.ask(0, {"CONFIG", "SET", "requirepass", ""}) == "+OK\r\n");
+  CHECK_FALSE(default_user_in(members.world.node(0).member().map()));
+  CHECK(has(members.ask(1, {"CONFIG", "SET", "requirepass", "x", "timeout", "9"}), "separate"));
   CHECK(members.ask(0, {"ACL", "SETUSER", "default", "-debug"}) == "+OK\r\n");
+  CHECK(has(members.ask(1, {"CLUSTER", "CONFIG", "LOCAL", "requirepass", "x"}), "cluster map"));
+  InlineClient admin(members, 2);
+  CHECK(members.ask(1, {"CONFIG", "SET", "requirepass", "fresh"}) == "+OK\r\n");
+  CHECK(accepting("fresh") == 3);
+  CHECK(accepting("other") == 0);
+  CHECK(has(admin.ask("ACL LIST"), "-debug"));
   members.run(1'000);
-  CHECK(has(members.ask(1, {"CONFIG", "SET", "requirepass", "x"}),
-            "the default user is stored in the cluster map"));
+  CHECK_FALSE(members.world.control(0).conditions().has(Condition::password_changing));
+  // This node's own setting is still empty.
+  CHECK(admin.ask("CONFIG SET requirepass \"\"", 1'000) == "+OK");
+  CHECK(accepting("other") == 3);
 }
 
 TEST_CASE("a script runs with the rights of who sent it, at whatever node", "[server][rights]") {

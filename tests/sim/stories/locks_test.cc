@@ -119,9 +119,9 @@ TEST_CASE("locks: a locked key neither expires nor is evicted", "[sim][stories]"
   tell(bug, [] {
     return keeps_persisted_key("60000", [](ScriptedCluster& cluster) {
       Connection& admin = cluster.connect(kPrimaryX);
-      admin.expect("CONFIG SET maxmemory-policy volatile-random maxmemory 1", "OK");
+      admin.expect("CLUSTER CONFIG LOCAL maxmemory-policy volatile-random maxmemory 1", "OK");
       cluster.run(200);
-      admin.expect("CONFIG SET maxmemory 0", "OK");
+      admin.expect("CLUSTER CONFIG LOCAL maxmemory 0", "OK");
     });
   });
 }

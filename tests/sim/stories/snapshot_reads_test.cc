@@ -75,7 +75,7 @@ TEST_CASE("snapshot reads: pipelined reads take no locks", "[sim][stories]") {
 TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories]") {
   Fixture f;
   f.reader.expect("CONSISTENCY ORDER RELAXED", "OK");
-  f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");
+  f.reader.expect("CLUSTER CONFIG LOCAL atomic-multi-key-commands never", "OK");
   const auto write_y = [&] { f.writer.expect("SET y new", "OK"); };
   CHECK(f.read_around(write_y, GENERATE("MGET x y", "MGET x y x")).starts_with("new old"));
   f.reader.send_pipeline({"MGET x y", "SET x 1", "MGET x y", "SET y 2", "MGET x y", "SET x 3",
@@ -86,7 +86,7 @@ TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories
 
 TEST_CASE("snapshot reads: with `never`, a primary still confirms its epoch", "[sim][stories]") {
   Fixture f;
-  f.reader.expect("CONFIG SET atomic-multi-key-commands never", "OK");
+  f.reader.expect("CLUSTER CONFIG LOCAL atomic-multi-key-commands never", "OK");
   const Hold& check = f.cluster.hold<data::MapCheckRequest>(kPrimaryX, kReplicas);
   f.reader.send("MGET x z y");
   CHECK_FALSE(f.reader.has_reply());

@@ -124,6 +124,8 @@ void Rights::settings_changed() {
   put(std::move(changed), nullptr);
 }
 
+void Rights::note_password_in_force() { password_ = runtime_.values().requirepass; }
+
 // --- logging in ----------------------------------------------------------------------------------
 
 void Rights::bind(Session& session) const {

@@ -53,6 +53,9 @@ class Rights {
   // limited each request is looked at.
   void settings_changed();
 
+  // The default user already has the present `requirepass`, so settings_changed() leaves it alone.
+  void note_password_in_force();
+
   // --- logging in -------------------------------------------------------------------------------
   // Sets the user of a new connection, or after RESET: the user that the client's certificate names
   // (tls-auth-clients-user), or else the default user.

@@ -102,7 +102,8 @@ class PinExpiryScenario final : public GreedyScenario {
     for (size_t node = 0; node < context().options.nodes; ++node) {
       ScriptedClient& admin = add_client();
       admin.pin(node);
-      admin.send({{"CONFIG", "SET", "maxmemory", bytes}}, [](const Replies& /*replies*/) {});
+      admin.send({{"CLUSTER", "CONFIG", "LOCAL", "maxmemory", bytes}},
+                 [](const Replies& /*replies*/) {});
     }
   }
 
