@@ -29,6 +29,7 @@ enum class Feature : uint8_t {
   durable_default,    // a member defaults to `appendfsync always`, and reports a weaker policy
   strict_by_default,  // `strict-order auto` takes effect, and primaries serve runs of reads
   locked_exports,     // the sequencer begins the snapshots of an export
+  kill_by_user,       // a member closes a user's connections for another member
 };
 
 // The version of project() in CMakeLists.txt.

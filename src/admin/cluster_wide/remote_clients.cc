@@ -1,6 +1,7 @@
 #include "admin/cluster_wide/remote_clients.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/features.h"
 #include "routing/shared_data.h"
 #include "sentinel/sentinel.h"
 #include "server/exec/node_context.h"
@@ -92,6 +94,32 @@ void ask_owners(NodeContext& context, const std::string& query,
                                        ended);
 }
 
+// Inside MULTI the other nodes are not waited for, so the reply counts only this node's clients.
+void kill_user_everywhere(NodeContext& context, const ClientFilter& filter) {
+  Modules& node = context.node();
+  const member::Member& cluster = *node.runtime.cluster();
+  std::vector<NodeNumber> others = missing_members(node, std::array{cluster.number()});
+  std::vector<NodeNumber> older = others;
+  std::erase_if(older, [&cluster](NodeNumber number) {
+    return topology::supports(*cluster.map().find(number), topology::Feature::kill_by_user);
+  });
+  const auto words = context.arguments().subspan(2);
+  const std::string query = encode_fields(KillQuery{.filter = {words.begin(), words.end()}});
+  const uint64_t killed = filter.kill(node, &context.session());
+  // A caller that has killed itself is closed as soon as this command returns.
+  if (!others.empty() && older.empty() && may_await_members(context) &&
+      !context.session().is_leaving()) {
+    return ask_owners(context, query, others, killed);
+  }
+  if (!others.empty()) {
+    node.shared_data->node_queries().ask(member::Notification::Kind::client_action, query, others,
+                                         [](const std::vector<std::string>& /*answers*/) {});
+  }
+  if (older.empty()) return context.reply().integer(static_cast<int64_t>(killed));
+  context.reply().error("ERR repeat the command at the nodes of an older release: " +
+                        member_names(node, older));
+}
+
 }  // namespace
 
 void act_on_client(NodeContext& context, SessionId id, ClientAction action) {
@@ -105,6 +133,9 @@ void act_on_client(NodeContext& context, SessionId id, ClientAction action) {
 
 void kill_clients(NodeContext& context, const ClientFilter& filter) {
   Modules& node = context.node();
+  if (filter.selects_by_user() && node.shared_data != nullptr) {
+    return kill_user_everywhere(context, filter);
+  }
   if (filter.is_single_id() && filter.ids().front() != context.session().id()) {
     return act_on_client(context, filter.ids().front(), ClientAction::kill);
   }
@@ -128,7 +159,8 @@ void answer_client_action(Modules& node, const member::Notification& query) {
     const std::vector<std::string_view> words(kill->filter.begin(), kill->filter.end());
     // A filter that the sender has accepted fails here only for a user that has no clients here.
     const auto filter = ClientFilter::parse(words, ClientFilter::Use::kill, node);
-    if (filter && !filter->ids().empty()) answer.clients = filter->kill(node, nullptr);
+    if (filter && (!filter->ids().empty() || filter->selects_by_user()))
+      answer.clients = filter->kill(node, nullptr);
   } else {
     const auto asked = decode_fields<ClientQuery>(query.subject);
     if (!asked || asked->action < ClientAction::unblock || asked->action > ClientAction::kill)

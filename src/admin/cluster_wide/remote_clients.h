@@ -1,4 +1,4 @@
-// CLIENT UNBLOCK and CLIENT KILL ID for a connection of another node.
+// CLIENT UNBLOCK, CLIENT KILL ID and CLIENT KILL USER for the connections of other nodes.
 //
 // A pool behind a load balancer sends these commands to any node. A client's id names its node
 // (Clients::node_of()), so the command is passed on to that node.
@@ -22,8 +22,8 @@ enum class ClientAction : uint8_t { unblock = 1, unblock_with_error = 2, kill = 
 // REQUIRES: the action is not `kill` of the caller's own connection.
 void act_on_client(NodeContext& context, SessionId id, ClientAction action);
 
-// Runs CLIENT KILL with filters on this node and on the nodes of the filter's ids, and replies with
-// the number of closed connections.
+// Runs CLIENT KILL with filters on this node and on the nodes of the filter's ids, or on all nodes
+// for USER, and replies with the number of closed connections.
 void kill_clients(NodeContext& context, const ClientFilter& filter);
 
 void answer_client_action(Modules& node, const member::Notification& query);

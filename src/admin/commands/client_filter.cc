@@ -265,6 +265,12 @@ std::span<const SessionId> ClientFilter::ids() const {
   return {};
 }
 
+bool ClientFilter::selects_by_user() const {
+  return ids().empty() && std::ranges::any_of(conditions_, [](const Condition& condition) {
+           return condition.part == Part::user && !condition.is_negated;
+         });
+}
+
 uint64_t ClientFilter::kill(Modules& node, const Session* caller) const {
   uint64_t killed = 0;
   for (Session* session : node.connections.clients().all()) {

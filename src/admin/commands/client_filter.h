@@ -51,6 +51,9 @@ class ClientFilter {
   // The values of the filter ID.
   [[nodiscard]] std::span<const SessionId> ids() const;
 
+  // The filter has USER, and no ID.
+  [[nodiscard]] bool selects_by_user() const;
+
   // Apart from SKIPME, the only condition is one id.
   [[nodiscard]] bool is_single_id() const { return conditions_.size() == 1 && ids().size() == 1; }
 

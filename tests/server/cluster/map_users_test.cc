@@ -93,6 +93,21 @@ TEST_CASE("the default user of a cluster: CONFIG SET requirepass changes all nod
   CHECK(accepting("other") == 3);
 }
 
+TEST_CASE("users of a cluster: CLIENT KILL USER covers all nodes", "[server][rights]") {
+  ThreeMembers members;
+  REQUIRE(members.ask(0, {"ACL", "SETUSER", "bob", "on", ">word", "+@all"}) == "+OK\r\n");
+  InlineClient here(members, 0);
+  InlineClient there(members, 1);
+  InlineClient other(members, 1);
+  for (InlineClient* bob : {&here, &there}) REQUIRE(bob->ask("AUTH bob word") == "+OK");
+  InlineClient admin(members, 0);
+  SECTION("by itself") { CHECK(admin.ask("CLIENT KILL USER bob") == ":2"); }
+  SECTION("inside MULTI") { CHECK(admin.ask("MULTI;CLIENT KILL USER bob;EXEC").ends_with(":1")); }
+  const std::string clients = other.ask("CLIENT LIST");
+  CHECK(has(clients, "user=default"));
+  CHECK_FALSE(has(clients, "user=bob"));
+}
+
 TEST_CASE("a script runs with the rights of who sent it, at whatever node", "[server][rights]") {
   ThreeMembers members;
   REQUIRE(members.ask(0, {"ACL", "SETUSER", "default", "-@all", "+eval", "+get", "+multi", "+exec",
