@@ -30,6 +30,7 @@ enum class Feature : uint8_t {
   strict_by_default,  // `strict-order auto` takes effect, and primaries serve runs of reads
   locked_exports,     // the sequencer begins the snapshots of an export
   kill_by_user,       // a member closes a user's connections for another member
+  adopted_users,      // the leader applies the members' edited users
 };
 
 // The version of project() in CMakeLists.txt.

@@ -98,6 +98,7 @@ auth:
   alternateClusterSecretKey: "" # while that secret changes
 
 # A Secret with an ACL file. If it names `default`, give jobs and monitoring their own users.
+# Edits apply once all pods have restarted.
 users:
   existingSecret: ""
   key: users.acl

@@ -60,7 +60,7 @@ class DeclaredSettings(FollowingTest):
         self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
         self.assertIn("setting-overridden", first.ask("INFO", "conditions"))
 
-    def test_what_was_deleted_from_the_configuration_is_reported_until_a_command_decides(self):
+    def test_a_deleted_user_line_is_applied_and_a_deleted_setting_is_reported(self):
         cluster = self.cluster(0)
         node = cluster.add()
         node.begin("--user", "former on >a", "--user", "kept on >b", "--consistency", "ONE")
@@ -71,11 +71,11 @@ class DeclaredSettings(FollowingTest):
             cluster.wait(lambda: is_shown == bool(re.search(
                 pattern, node.ask("INFO", "conditions") or "", re.DOTALL)), pattern, JOIN_S)
 
-        self.restart(cluster, node)
-        wait_for("user-undeclared,severity=warning.*former")
+        node.call("ACL", "SETUSER", "commanded")
+        self.restart(cluster, node, "--user", "kept on >b")
+        cluster.wait(lambda: node.ask("ACL", "USERS") == ["commanded", "default", "kept"],
+                     "the user is deleted", JOIN_S)
         wait_for("setting-undeclared,severity=notice.*consistency ONE")
-        node.call("ACL", "DELUSER", "former")
-        node.call("ACL", "SETUSER", "kept")
         node.call("CLUSTER", "CONFIG", "SET", "consistency", "ONE")
         wait_for("undeclared", False)
 

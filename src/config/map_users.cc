@@ -14,7 +14,6 @@
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "config/command_table.h"
-#include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
@@ -29,6 +28,7 @@ namespace errors = command::errors;
 
 namespace {
 
+using access::name_in_user_line;
 using access::User;
 using topology::ClusterMap;
 using topology::Setting;
@@ -64,24 +64,20 @@ access::RuleContext stored_line_context() {
   return {.commands = command_table(), .skips_unknown = true};
 }
 
-ChangeStep confirm_users_step(NodeView& node, std::vector<std::string> names) {
-  return [&node, confirmed = std::move(names)](const ClusterMap& map) {
-    return confirm_users(map, node.runtime.values().users, confirmed);
-  };
-}
-
 bool resets_passwords(std::string_view rule) {
   return equals_ignoring_case(rule, "resetpass") || equals_ignoring_case(rule, "reset");
 }
 
-// The rule `reset` leaves this flag behind, which has no effect here.
-std::string without_sanitize_flag(std::string line) {
-  constexpr std::string_view kFlag = " sanitize-payload";
-  if (const size_t at = line.find(kFlag); at != std::string::npos) line.erase(at, kFlag.size());
-  return line;
-}
-
 }  // namespace
+
+bool MapUsers::can_hold(std::span<const std::string> lines) {
+  size_t bytes = 0;
+  for (const std::string& line : lines) {
+    if (line.size() > topology::kSettingValueMax) return false;
+    bytes += line.size();
+  }
+  return lines.size() <= kUsersMax && bytes <= kBytesMax;
+}
 
 MapUsers::MapUsers(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {
   const std::string& password = node.runtime.values().requirepass;
@@ -226,7 +222,6 @@ void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
     const auto seen = present != nullptr ? std::optional(*present) : std::nullopt;
     return topology::ReplaceSetting{.name = setting, .seen = seen, .value = draft->line};
   });
-  steps.push_back(unless_refused(confirm_users_step(node_, named)));
   // Skipped if the change was refused, or other nodes would lose their startup users.
   steps.push_back(unless_refused(set_to(std::string(topology::kUsersSetting), "yes")));
   change_map(
@@ -241,7 +236,8 @@ void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
 
 void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
                       const std::vector<std::string>& removed,
-                      std::function<void(resp::ReplyWriter&)> reply) {
+                      std::function<void(resp::ReplyWriter&)> reply,
+                      std::span<const topology::SetSetting> records) {
   if (!may_change(context)) return;
   std::vector<std::string> named = removed;
   for (const User& user : changed) named.push_back(user.name());
@@ -269,8 +265,9 @@ void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
   for (const std::string& name : removed) {
     steps.push_back(set_to(setting_of_user(name), std::nullopt));
   }
-  steps.push_back(confirm_users_step(node_, std::move(named)));
   steps.push_back(set_to(std::string(topology::kUsersSetting), "yes"));
+  for (const topology::SetSetting& record : records)
+    steps.push_back(set_to(record.name, record.value));
   change_map(
       context, std::move(steps),
       [this, lines = std::move(lines), reply = std::move(reply)](resp::ReplyWriter& out) {
@@ -308,33 +305,37 @@ std::optional<topology::MapChange> change_default_user(const ClusterMap& map,
       .name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
 }
 
-std::string_view name_in_user_line(std::string_view line) {
-  line.remove_prefix(std::string_view("user ").size());
-  return line.substr(0, line.find(' '));
+std::vector<std::string> user_lines_in(const ClusterMap& map) {
+  std::vector<std::string> lines;
+  for (const Setting& setting : map.settings) {
+    if (kUserLines.includes(setting.name)) lines.push_back(setting.value);
+  }
+  return lines;
 }
 
-std::vector<StoredUser> stored_users(const ClusterMap& map) {
-  std::vector<StoredUser> users;
-  for (const Setting& setting : map.settings) {
-    if (!kUserLines.includes(setting.name) || !setting.value.starts_with("user ")) continue;
-    users.push_back({.name = name_in_user_line(setting.value),
-                     .name_hash = std::string_view(setting.name).substr(kUserLines.prefix.size()),
-                     .line = setting.value});
+std::vector<topology::SetSetting> settings_for(const ClusterMap& map,
+                                               const access::UserEdit& edit) {
+  std::vector<topology::SetSetting> settings;
+  settings.reserve(edit.removed.size() + edit.lines.size() + 1);
+  for (const std::string& name : edit.removed) {
+    settings.push_back({.name = setting_of_user(name), .value = std::nullopt});
   }
-  return users;
+  for (const std::string& line : edit.lines) {
+    settings.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
+  }
+  if (!has_users(map) && !edit.empty()) settings.push_back(set_flag(topology::kUsersSetting));
+  return settings;
 }
 
 UserComparison compare_users(const ClusterMap& map, std::span<const std::string> lines) {
   if (!has_users(map)) return {};
+  const std::vector<std::string> stored_lines = user_lines_in(map);
   std::map<std::string_view, std::string_view> stored;
-  for (const StoredUser& user : stored_users(map)) stored[user.name] = user.line;
+  for (const std::string& line : stored_lines) stored[name_in_user_line(line)] = line;
   size_t differing = 0;
   for (const std::string& line : lines) {
     const auto found = stored.extract(name_in_user_line(line));
-    if (found.empty() ||
-        without_sanitize_flag(std::string(found.mapped())) != without_sanitize_flag(line)) {
-      ++differing;
-    }
+    if (found.empty() || !access::are_same_user(found.mapped(), line)) ++differing;
   }
   stored.erase(User::kDefaultName);
   return {.differing = differing, .undeclared = stored.size()};

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "access/user.h"
+#include "access/user_edits.h"
 #include "cluster/topology/map_change.h"
 #include "resp/reply_writer.h"
 #include "server/exec/node_context.h"
@@ -35,6 +36,9 @@ class MapUsers {
   // With a higher limit, the map could grow too large for any node to join.
   static constexpr size_t kBytesMax = size_t{256} << 10;
 
+  // True if these ACL lines are within the limits.
+  [[nodiscard]] static bool can_hold(std::span<const std::string> lines);
+
   MapUsers(NodeView& node, member::Member& cluster);
 
   // Applies the users of a newer map. Does nothing while a command or a script runs.
@@ -48,10 +52,11 @@ class MapUsers {
              std::span<const std::string_view> rules, std::function<void()> on_applied = {});
 
   // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
-  // applied that, the client gets OK or what `reply` writes.
+  // applied that, the client gets OK or what `reply` writes. `records` are stored last.
   void change(ContextOf<NodeView> context, std::vector<access::User> changed,
               const std::vector<std::string>& removed,
-              std::function<void(resp::ReplyWriter&)> reply = {});
+              std::function<void(resp::ReplyWriter&)> reply = {},
+              std::span<const topology::SetSetting> records = {});
 
  private:
   struct Draft;
@@ -83,16 +88,11 @@ class MapUsers {
 [[nodiscard]] std::optional<topology::MapChange> change_default_user(
     const topology::ClusterMap& map, std::span<const std::string> rules);
 
-// The views point into the map.
-struct StoredUser {
-  std::string_view name{};
-  std::string_view name_hash{};
-  std::string_view line{};
-};
+[[nodiscard]] std::vector<std::string> user_lines_in(const topology::ClusterMap& map);
 
-[[nodiscard]] std::vector<StoredUser> stored_users(const topology::ClusterMap& map);
-
-[[nodiscard]] std::string_view name_in_user_line(std::string_view line);
+// Returns the changes that make the edit, deletions first.
+[[nodiscard]] std::vector<topology::SetSetting> settings_for(const topology::ClusterMap& map,
+                                                             const access::UserEdit& edit);
 
 struct UserComparison {
   size_t differing = 0;   // given users that the map lacks, or has with other rules

@@ -7,9 +7,11 @@
 
 #include "access/user_lines.h"
 #include "admin/modules.h"
+#include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "config/declared/configured_users.h"
 #include "config/map_watch.h"
 #include "config/start_users.h"
 #include "server/exec/node_context.h"
@@ -189,6 +191,8 @@ void handle_acl_load(NodeContext& context) {
         "ERR nothing was changed: the ACL file has no line for the default user. To allow access "
         "without a password, give that user a line with nopass");
   }
+  std::vector<std::string> lines;
+  for (const access::User& user : *users) lines.push_back(access::line_of(user));
   std::vector<std::string> present;
   for (const auto& [name, user] : node.exec.rights().users()) {
     if (name != access::User::kDefaultName) present.push_back(name);
@@ -197,7 +201,8 @@ void handle_acl_load(NodeContext& context) {
     std::erase_if(present, [&users](const std::string& name) {
       return std::ranges::find(*users, name, &access::User::name) != users->end();
     });
-    return node.map_watch->users.change(context, std::move(users).value(), present);
+    return node.map_watch->users.change(context, std::move(users).value(), present, {},
+                                        record_loaded_users(node.runtime.cluster()->map(), lines));
   }
   // As in Redis whoever is logged in has to do so again.
   for (const std::string& name : present) {

@@ -99,7 +99,6 @@ enum class Condition : uint8_t {
   setting_overridden,
   setting_undeclared,
   slots_with_key_groups,
-  user_undeclared,
   passwords_differ,
   password_changing,
   no_cluster_secret,

@@ -20,7 +20,6 @@
 #include "config/declared/password_rotation.h"
 #include "config/map_config.h"
 #include "config/map_settings.h"
-#include "config/map_users.h"
 #include "server/runtime/source_setting.h"
 
 namespace quoris::server {
@@ -67,9 +66,13 @@ class Adopter {
       Adoption adoption = adopt(declared);
       if (!adoption.changes.empty()) return adoption;
     }
-    std::optional<MapChange> change = forget_abandoned_values(map_, adopted_);
-    if (!change) change = record_configured_users(map_, own_users_);
-    return change ? Adoption{.changes = {*std::move(change)}} : Adoption();
+    if (std::optional<MapChange> change = forget_abandoned_values(map_, adopted_)) {
+      return {.changes = {*std::move(change)}};
+    }
+    Adoption users{.changes = adopt_users(map_, own_users_)};
+    if (users.changes.size() > 1 && !pending_user_edit(map_, own_users_).empty())
+      users.setting = "users";
+    return users;
   }
 
  private:
@@ -147,9 +150,7 @@ class Adopter {
         change = replace_password(map_, adopted_, declared.value);
         break;
       case DeclaredKind::users:
-        if (hash_of_users(own_users_) != declared.value) return std::nullopt;
-        if (compare_users(map_, own_users_).differing > 0) return std::nullopt;
-        break;
+        return std::nullopt;  // adopt_users() has records of its own
       case DeclaredKind::source:
         if (source_in_force(map_) == declared.value) break;
         if (adoption_obstacle(map_, declared).empty()) change = redirect_link(row, declared.value);

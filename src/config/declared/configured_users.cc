@@ -1,11 +1,11 @@
 #include "config/declared/configured_users.h"
 
 #include <algorithm>
-#include <set>
+#include <optional>
+#include <utility>
 
-#include "access/password.h"
-#include "base/join_strings.h"
 #include "base/planted.h"
+#include "cluster/topology/features.h"
 #include "config/declared/declaration.h"
 #include "config/map_users.h"
 
@@ -13,92 +13,140 @@ namespace quoris::server {
 namespace {
 
 using topology::ClusterMap;
+using topology::kAdoptedUsersSetting;
+using topology::kConfiguredLinesSetting;
 using topology::kConfiguredUsersSetting;
+using topology::kUserDeclarersSetting;
 
-// A user's tag is the start of its name's hash.
-constexpr size_t kUserTagBytes = 8;
-static_assert(MapUsers::kUsersMax * kUserTagBytes <= topology::kSettingValueMax);
+static_assert(MapUsers::kUsersMax * access::kTagBytes <= topology::kSettingValueMax);
 
-struct UserOrigin {
-  std::string_view name{};
-  std::string_view tag{};
-  bool is_recorded = false;
-  bool is_own = false;
-};
-
-std::vector<UserOrigin> origins_of_users(const ClusterMap& map,
-                                         std::span<const std::string> own_users) {
-  std::set<std::string_view> recorded;
-  const std::string_view tags = map.get(kConfiguredUsersSetting).value_or("");
-  for (size_t at = 0; at < tags.size(); at += kUserTagBytes) {
-    recorded.insert(tags.substr(at, kUserTagBytes));
-  }
-  std::set<std::string_view> own;
-  for (const std::string& line : own_users) own.insert(name_in_user_line(line));
-  std::vector<UserOrigin> origins;
-  for (const StoredUser& user : stored_users(map)) {
-    const std::string_view tag = user.name_hash.substr(0, kUserTagBytes);
-    origins.push_back({.name = user.name,
-                       .tag = tag,
-                       .is_recorded = recorded.contains(tag),
-                       .is_own = own.contains(user.name)});
-  }
-  return origins;
+std::optional<std::string> declared_by(const ClusterMap& map, const topology::Member& member,
+                                       std::string_view setting) {
+  const topology::Declaration declaration =
+      topology::declaration_of(map, member).value_or(topology::Declaration());
+  const std::string* const value = topology::declared_value(declaration, setting);
+  return value == nullptr ? std::nullopt : std::optional(*value);
 }
 
-std::optional<topology::MapChange> store_user_tags(const ClusterMap& map, std::string_view tags) {
-  const bool is_stored = map.get(kConfiguredUsersSetting).value_or("") == tags;
-  if (is_stored || tags.size() > topology::kSettingValueMax) return std::nullopt;
-  return replace_key(map, kConfiguredUsersSetting, tags);
+// Releases before 0.7.0 recorded one hash of all lines. If that fits the lines of the recorded
+// names, those are unchanged.
+access::ConfiguredUsers last_configured(const ClusterMap& map,
+                                        std::span<const std::string> own_users) {
+  access::ConfiguredUsers last{.names = std::string(map.get(kConfiguredUsersSetting).value_or(""))};
+  if (const auto lines = map.get(kConfiguredLinesSetting)) {
+    last.lines = *lines;
+    return last;
+  }
+  std::vector<std::string> known(own_users.begin(), own_users.end());
+  const auto is_adopted = [&, adopted = topology::adopted_in(map).value_or(topology::Adopted())] {
+    return adopted.has({.name = std::string(kUserLinesSetting), .value = hash_of_users(known)});
+  };
+  if (!is_adopted()) {
+    std::erase_if(known, [&last](const std::string& line) {
+      return !access::has_tag(last.names, access::name_in_user_line(line));
+    });
+  }
+  if (is_adopted()) last.lines = access::configured_users_of(known).lines;
+  return last;
+}
+
+// Returns the tags of the members that declare users, or did since the last adoption.
+std::string user_declarers(const ClusterMap& map, std::string_view earlier) {
+  std::string tags;
+  for (const topology::Member& member : map.members) {
+    if (tags.size() + access::kTagBytes > topology::kSettingValueMax) break;
+    if (declared_by(map, member, kUserLinesSetting) || access::has_tag(earlier, member.identity))
+      tags += access::tag_of(member.identity);
+  }
+  return tags;
+}
+
+// The users stay if the only members that had them in their configuration are gone.
+bool has_withdrawn_users(const ClusterMap& map) {
+  const std::optional<std::string_view> declarers = map.get(kUserDeclarersSetting);
+  if (!declarers) return map.has(kConfiguredUsersSetting);
+  return QUORIS_PLANTED("users: they leave with the only member that declared them") ||
+         std::ranges::any_of(map.members, [&declarers](const topology::Member& member) {
+           return counts_for_adoption(member) && access::has_tag(*declarers, member.identity);
+         });
+}
+
+bool is_new(const ClusterMap& map, std::span<const std::string> own_users) {
+  return map.get(kAdoptedUsersSetting) != hash_of_users(own_users) &&
+         (!own_users.empty() || has_withdrawn_users(map));
+}
+
+bool do_all_declare(const ClusterMap& map, std::span<const std::string> own_users) {
+  const auto own = own_users.empty() ? std::nullopt : std::optional(hash_of_users(own_users));
+  return std::ranges::all_of(map.members, [&](const topology::Member& member) {
+    return !counts_for_adoption(member) || declared_by(map, member, kUserLinesSetting) == own;
+  });
 }
 
 }  // namespace
 
-topology::Setting first_configured_users(std::span<const std::string> own_users) {
-  std::set<std::string> tags;
-  for (const std::string& line : own_users) {
-    tags.insert(access::hash_password(name_in_user_line(line)).substr(0, kUserTagBytes));
-  }
-  return first_setting(kConfiguredUsersSetting, join_strings(tags, ""));
+std::vector<topology::Setting> first_configured_users(std::span<const std::string> own_users) {
+  if (own_users.empty()) return {};
+  const access::ConfiguredUsers users = access::configured_users_of(own_users);
+  return {first_setting(kConfiguredUsersSetting, users.names),
+          first_setting(kConfiguredLinesSetting, users.lines),
+          first_setting(kAdoptedUsersSetting, hash_of_users(own_users)),
+          first_setting(kUserDeclarersSetting, "")};
 }
 
-std::optional<topology::MapChange> record_configured_users(const ClusterMap& map,
-                                                           std::span<const std::string> own_users) {
-  if (QUORIS_PLANTED("declared: configured users are not recorded")) return std::nullopt;
-  std::string tags;
-  for (const UserOrigin& user : origins_of_users(map, own_users)) {
-    if (user.is_recorded || user.is_own) tags += user.tag;
-  }
-  return store_user_tags(map, tags);
+std::vector<topology::SetSetting> record_loaded_users(const ClusterMap& map,
+                                                      std::span<const std::string> lines) {
+  if (!topology::supports(map, topology::Feature::adopted_users)) return {};
+  const access::ConfiguredUsers users = access::configured_users_of(lines);
+  const std::string declarers = user_declarers(map, map.get(kUserDeclarersSetting).value_or(""));
+  return {set_key(kUserDeclarersSetting, declarers), set_key(kConfiguredUsersSetting, users.names),
+          set_key(kConfiguredLinesSetting, users.lines)};
 }
 
-std::optional<topology::MapChange> confirm_users(const ClusterMap& map,
-                                                 std::span<const std::string> own_users,
-                                                 std::span<const std::string> names) {
-  std::string tags;
-  for (const UserOrigin& user : origins_of_users(map, own_users)) {
-    if (!user.is_recorded) continue;
-    if (user.is_own || std::ranges::find(names, user.name) == names.end()) tags += user.tag;
-  }
-  return store_user_tags(map, tags);
+access::UserEdit pending_user_edit(const ClusterMap& map, std::span<const std::string> own_users) {
+  // While the map has no users, each node uses its own.
+  if (!map.has(topology::kUsersSetting) || !is_new(map, own_users)) return {};
+  access::UserEdit edit = access::edit_for_configuration(user_lines_in(map), own_users,
+                                                         last_configured(map, own_users));
+  // Without its line, the default user of a member without `requirepass` would need no password.
+  const auto is_open = [&map](const topology::Member& member) {
+    return counts_for_adoption(member) && !declared_by(map, member, kPasswordSetting);
+  };
+  if (std::ranges::any_of(map.members, is_open))
+    std::erase(edit.removed, access::User::kDefaultName);
+  return edit;
 }
 
-std::vector<std::string_view> undeclared_users(const ClusterMap& map,
-                                               std::span<const std::string> own_users) {
-  std::vector<std::string_view> names;
-  for (const UserOrigin& user : origins_of_users(map, own_users)) {
-    if (user.is_recorded && !user.is_own) names.push_back(user.name);
+std::vector<topology::MapChange> adopt_users(const ClusterMap& map,
+                                             std::span<const std::string> own_users) {
+  if (!topology::supports(map, topology::Feature::adopted_users)) return {};
+  if (!is_new(map, own_users) || !do_all_declare(map, own_users)) {
+    const std::string_view recorded = map.get(kUserDeclarersSetting).value_or("");
+    const std::string declarers = user_declarers(map, recorded);
+    if (declarers == recorded) return {};
+    return {replace_key(map, kUserDeclarersSetting, declarers)};
   }
-  if (names.empty()) return names;
-  const std::string own_hash = hash_of_users(own_users);
-  for (const topology::Member& member : map.members) {
-    if (!counts_for_adoption(member)) continue;
-    const auto declaration = topology::declaration_of(map, member);
-    if (!declaration) return {};
-    const std::string* const hash = topology::declared_value(*declaration, kUserLinesSetting);
-    if (hash != nullptr && *hash != own_hash) return {};
+  access::UserEdit edit = pending_user_edit(map, own_users);
+  if (!map.has(topology::kUsersSetting)) edit.lines.assign(own_users.begin(), own_users.end());
+  if (!MapUsers::can_hold(access::after_edit(user_lines_in(map), edit))) return {};
+  std::vector<topology::SetSetting> settings = settings_for(map, edit);
+  const access::ConfiguredUsers users = access::configured_users_of(own_users);
+  settings.push_back(set_key(kConfiguredUsersSetting, users.names));
+  settings.push_back(set_key(kConfiguredLinesSetting, users.lines));
+  const topology::ReplaceSetting record =
+      replace_key(map, kAdoptedUsersSetting, hash_of_users(own_users));
+  std::vector<topology::MapChange> changes;
+  changes.reserve(settings.size() + 2);
+  // A former leader's delayed proposal must not undo a command that followed the adoption.
+  for (topology::SetSetting& set : settings) {
+    changes.emplace_back(topology::GuardedSetting{.name = std::move(set.name),
+                                                  .value = std::move(set.value),
+                                                  .guard = record.name,
+                                                  .seen = record.seen});
   }
-  return names;
+  changes.emplace_back(record);
+  changes.emplace_back(replace_key(map, kUserDeclarersSetting, user_declarers(map, "")));
+  return changes;
 }
 
 }  // namespace quoris::server

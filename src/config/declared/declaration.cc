@@ -89,13 +89,11 @@ topology::Declaration declaration_to_announce(const Settings& settings) {
 }
 
 std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, bool has_data) {
-  std::vector<topology::Setting> found;
+  std::vector<topology::Setting> found = first_configured_users(settings.values().users);
   topology::Adopted adopted;
   for (topology::Setting& declared : declaration_to_announce(settings)) {
     const DeclaredKind kind = declared_kind(*find_setting(declared.name));
     if (kind == DeclaredKind::placement) continue;
-    if (kind == DeclaredKind::users)
-      found.push_back(first_configured_users(settings.values().users));
     if (kind == DeclaredKind::source && declared.value != kNoDeclaredSource) {
       if (has_data && !QUORIS_PLANTED("declared: replicaof erases the first member's data")) {
         continue;

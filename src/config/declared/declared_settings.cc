@@ -9,7 +9,6 @@
 #include "base/join_strings.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/map_users.h"
 #include "server/settings/client_port.h"
@@ -45,20 +44,10 @@ void DeclaredSettings::refresh() {
   runtime_.conditions().set(Condition::setting_pending, join_strings(pending, "; "));
   runtime_.conditions().set(Condition::setting_overridden, join_strings(overridden, "; "));
   differences_ = std::move(found);
-  report_absences();
+  runtime_.conditions().set(Condition::setting_undeclared, describe_undeclared_values(map));
   if (differing_passwords_.empty())
     passwords_differ_since_ns_ = runtime_.env().clock.monotonic_ns();
   differing_passwords_ = describe_differing_passwords(map);
-}
-
-void DeclaredSettings::report_absences() {
-  RaisedConditions& conditions = runtime_.conditions();
-  conditions.set(Condition::setting_undeclared, describe_undeclared_values(cluster_.map()));
-  const auto users = undeclared_users(cluster_.map(), runtime_.values().users);
-  if (users.empty()) return conditions.clear(Condition::user_undeclared);
-  conditions.raise(
-      Condition::user_undeclared,
-      "users that were deleted from the configuration still exist: " + join_strings(users, ", "));
 }
 
 void DeclaredSettings::report_passwords() {

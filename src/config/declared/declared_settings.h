@@ -30,7 +30,6 @@ class DeclaredSettings {
   void tick();
 
  private:
-  void report_absences();
   void report_passwords();
   void announce_changed_password();
   void propose(size_t step);

@@ -10,6 +10,7 @@
 #include "base/join_strings.h"
 #include "cluster/topology/formation.h"
 #include "config/declared/adoption.h"
+#include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/map_config.h"
 #include "config/map_settings.h"
@@ -42,7 +43,7 @@ class DifferenceFinder {
       case DeclaredKind::password:
         return in_password(declared);
       case DeclaredKind::users:
-        return in_users(declared);
+        return in_users();
       case DeclaredKind::source:
         return in_value(declared, source_in_force(map_), is_new(declared));
       case DeclaredKind::local:
@@ -95,14 +96,20 @@ class DifferenceFinder {
                       !adopted_ || adopted_->has_unapplied_password);
   }
 
-  [[nodiscard]] Found in_users(const Setting& declared) const {
+  [[nodiscard]] Found in_users() const {
+    if (const access::UserEdit edit = pending_user_edit(map_, users_); !edit.empty()) {
+      return SettingDifference{
+          .text = fmt::format("configured ACL users: {} change and {} are deleted once all members "
+                              "have these users and this release, if they fit a cluster's limits",
+                              edit.lines.size(), edit.removed.size()),
+          .is_pending = true};
+    }
     const UserComparison users = compare_users(map_, users_);
     if (users.differing == 0 && users.undeclared == 0) return std::nullopt;
     return SettingDifference{
         .text = fmt::format("configured ACL users: the cluster's users apply ({} different or "
-                            "missing, {} more), and only ACL commands change them",
-                            users.differing, users.undeclared),
-        .is_pending = users.differing > 0 && is_new(declared)};
+                            "missing, {} more)",
+                            users.differing, users.undeclared)};
   }
 
   const ClusterMap& map_;

@@ -5,10 +5,12 @@
 #include <array>
 #include <catch2/catch.hpp>
 #include <map>
+#include <set>
 
 #include "access/password.h"
 #include "admin/rows/rows.h"
 #include "base/field_codec.h"
+#include "base/join_strings.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_changes.h"
@@ -35,9 +37,11 @@ using topology::MemberState;
 
 Settings settings_of(const Flags& flags) {
   Settings settings(command_table());
-  for (const auto& [name, value] : flags) {
-    const Status applied = settings.apply({.name = name, .words = {value}, .where = name});
-    REQUIRE(applied);
+  for (const auto& [name, lines] : flags) {
+    for (size_t at = 0, end = 0; end != std::string::npos; at = end + 1) {
+      end = lines.find(';', at);
+      REQUIRE(settings.apply({.name = name, .words = {lines.substr(at, end - at)}, .where = name}));
+    }
   }
   REQUIRE(load_users(settings, {}));
   return settings;
@@ -128,6 +132,15 @@ class DeclaringCluster : public topology::testing::TestCluster {
   [[nodiscard]] bool accepts(std::string_view password) const {
     return default_user_in(map).value().may_log_in(password) ||
            std::ranges::count(pending_passwords(map, ""), access::hash_password(password)) > 0;
+  }
+
+  [[nodiscard]] std::string users_with(std::string_view password) const {
+    std::set<std::string> names;
+    for (const std::string& line : user_lines_in(map)) {
+      if (line.find(access::hash_password(password)) != std::string::npos)
+        names.emplace(access::name_in_user_line(line));
+    }
+    return join_strings(names, " ");
   }
 
   // Returns member 1's worst condition.
@@ -281,15 +294,56 @@ TEST_CASE("declared: a password replaces nopass, and yields to ACL SETUSER", "[s
   CHECK(cluster.condition() == "overridden");
 }
 
-TEST_CASE("declared: changed users are pending until a command sets them", "[server]") {
-  DeclaringCluster cluster(Flags{{"user", "app on >a +get"}});
+TEST_CASE("declared: edited users change once all members have them", "[server]") {
+  fails_with("users: one that has left the configuration stays");
+  DeclaringCluster cluster(Flags{{"user", "app on >a +get;former on >a"}});
   CHECK(cluster.condition() == "none");
-  cluster.roll({{"user", "app on >b +get"}});
+  cluster.set_user("commanded on >a");
+  const Flags edited{{"user", "app on >b +get;added on >a"}};
+  cluster.set_state(NodeNumber{3}, MemberState::down);
+  cluster.start(1, edited);
+  cluster.start(2, edited);
+  CHECK(cluster.users_with("a") == "app commanded former");
   CHECK(cluster.condition() == "pending");
-  cluster.set_user("app reset on >b +get");
-  CHECK(cluster.condition() == "none");
-  cluster.set_user("app off");
+  cluster.start(3, edited);
+  CHECK(cluster.users_with("a") == "added commanded");
+  CHECK(cluster.users_with("b") == "app");
   CHECK(cluster.condition() == "overridden");
+  cluster.roll({});
+  CHECK(cluster.users_with("a") == "commanded");
+  CHECK(cluster.users_with("b").empty());
+  CHECK(next_adoption(cluster.map, {}).changes.empty());
+}
+
+TEST_CASE("declared: an edit of one user undoes no command about another", "[server]") {
+  fails_with("users: an unchanged line undoes a command");
+  DeclaringCluster cluster(Flags{{"user", "app on >a;other on >a"}});
+  cluster.set_user("app on >b");
+  cluster.roll({{"user", "app on >a;other on >b"}});
+  CHECK(cluster.users_with("b") == "app other");
+}
+
+TEST_CASE("declared: users outlast the only member that was configured with them", "[server]") {
+  fails_with("users: they leave with the only member that declared them");
+  DeclaringCluster cluster;
+  const Flags flags{{"user", "app on >a"}};
+  cluster.put(users_to_found_with(settings_of(flags).values()));
+  cluster.put(first_configured_users(settings_of(flags).values().users));
+  cluster.start(3, flags);
+  cluster.lose(3);
+  CHECK(cluster.users_with("a") == "app");
+}
+
+TEST_CASE("declared: deleting the default user's line opens no cluster", "[server]") {
+  DeclaringCluster cluster(Flags{{"user", "default on >a +@all"}});
+  SECTION("without requirepass") {
+    cluster.roll({});
+    CHECK(cluster.users_with("a") == "default");
+  }
+  SECTION("with it") {
+    cluster.roll({{"requirepass", "b"}});
+    CHECK_FALSE(default_user_in(cluster.map));
+  }
 }
 
 TEST_CASE("declared: a change on all members ends an override by CLUSTER CONFIG", "[server]") {
@@ -353,19 +407,26 @@ TEST_CASE("declared: a withdrawn value stays, and is reported until it is confir
   CHECK(describe_undeclared_values(cluster.map).empty());
 }
 
-TEST_CASE("declared: a withdrawn user is reported until it is confirmed", "[server]") {
-  fails_with("declared: configured users are not recorded");
+TEST_CASE("declared: an upgrade deletes withdrawn users, and undoes no command", "[server]") {
+  // Release 0.6.0 has adopted a file without `former`, and a command has changed `app` since.
+  const Settings last = settings_of({{"user", "app on >a"}});
   DeclaringCluster cluster;
-  cluster.set_user("former on >a +get");
-  cluster.roll({{"user", "former on >a +get"}});
-  cluster.set_user("commanded on >b +get");
-  cluster.start(1, {});
-  CHECK(undeclared_users(cluster.map, {}).empty());
-  cluster.roll({});
-  REQUIRE(undeclared_users(cluster.map, {}) == std::vector<std::string_view>{"former"});
-  cluster.must(confirm_users(cluster.map, {}, std::array{std::string("former")}).value());
+  cluster.map.members.back().program = "0.6.0";
+  cluster.put({first_setting(topology::kConfiguredUsersSetting,
+                             access::tag_of("app") + access::tag_of("former"))});
+  cluster.must(topology::record_adopted(cluster.map,
+                                        {.values = {{"user", hash_of_users(last.values().users)}}})
+                   .value());
+  cluster.set_user("app on >b;former on >b");
+  const Flags flags{{"user", GENERATE("app on >a", "app on >a;added on >a")}};
+  cluster.roll(flags);
+  CHECK(cluster.users_with("b") == "app former");
+  CHECK(pending_user_edit(cluster.map, settings_of(flags).values().users).removed ==
+        std::vector<std::string>{"former"});
+  cluster.map.members.back().program = cluster.map.members.front().program;
   cluster.lead();
-  CHECK(undeclared_users(cluster.map, {}).empty());
+  CHECK(cluster.users_with("b") == "app");
+  CHECK(cluster.users_with("a") == (flags.at("user").ends_with("added on >a") ? "added" : ""));
 }
 
 TEST_CASE("declared: one member's password ends with that member, or by resetpass", "[server]") {
