@@ -23,6 +23,8 @@ inline constexpr std::string_view kIdentityName = "quoris.identity";
 inline constexpr std::string_view kCeilingName = "quoris.ceiling";
 // Of a node that runs alone, as FUNCTION DUMP has them.
 inline constexpr std::string_view kFunctionsName = "quoris.functions";
+// The users of such a node (config/stored_users.h).
+inline constexpr std::string_view kUsersName = "quoris.users";
 
 // How durable all acknowledged writes are, at the least. Known of nodes whose cluster keeps its
 // data together. Ordinals are persisted: append only.

@@ -15,9 +15,6 @@ constexpr std::string_view kChecksum = "checksum ";
 constexpr size_t kChecksumDigits = 16;
 constexpr size_t kChecksumLine = kChecksum.size() + kChecksumDigits + 1;
 
-// A record is a few lines; what is larger is none.
-constexpr uint64_t kSizeMax = uint64_t{1} << 20;
-
 std::string checksum_line(std::string_view text) {
   return fmt::format("{}{:016x}\n", kChecksum, hash_bytes(text, {}));
 }
@@ -83,12 +80,13 @@ Result<Record> parse_record(std::string_view kind, std::string_view text) {
   return record;
 }
 
-Result<Record> read_record(Disk& disk, const std::string& path, std::string_view kind) {
+Result<Record> read_record(Disk& disk, const std::string& path, std::string_view kind,
+                           uint64_t size_max) {
   const auto file = disk.open(path, Disk::Open::read);
   if (!file) return file.error();
   const Result<uint64_t> size = (*file)->size();
   if (!size) return size.error();
-  std::string text(std::min(*size, kSizeMax), '\0');
+  std::string text(std::min(*size, size_max), '\0');
   const Result<size_t> read = (*file)->read_at(0, text);
   if (!read) return read.error();
   text.resize(*read);

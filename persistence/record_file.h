@@ -42,9 +42,9 @@ struct Record {
 // Errors: corrupt; unsupported if a later version wrote it.
 [[nodiscard]] Result<Record> parse_record(std::string_view kind, std::string_view text);
 
-// Errors: not_found, too; they name the file.
-[[nodiscard]] Result<Record> read_record(Disk& disk, const std::string& path,
-                                         std::string_view kind);
+// Errors: not_found, too; they name the file. A file above `size_max` counts as corrupt.
+[[nodiscard]] Result<Record> read_record(Disk& disk, const std::string& path, std::string_view kind,
+                                         uint64_t size_max = uint64_t{1} << 20);
 
 // Durable when it returns. Errors: invalid_argument for a value of several lines. A file of this
 // name with ".tmp" behind it is used on the way.

@@ -62,6 +62,19 @@ class FormerStandalone(ClusterTest):
             self.assertEqual(data_files(f"{node.data}/set-aside"), files)
             self.assertNotIn("quoris.set-aside", os.listdir(node.data))
 
+    def test_a_founder_brings_its_stored_users(self):
+        cluster = self.cluster(0, "--user", "revoked on >a", "--bootstrap-expect", "1")
+        node = cluster.add()
+        server = start_quoris("--dir", node.data, "--appendonly", "yes", "--user", "revoked on >a")
+        self.addCleanup(server.stop)
+        with server.client() as client:
+            client.call("ACL", "DELUSER", "revoked")
+            client.call("ACL", "SETUSER", "shop", "on", ">a")
+        server.stop()
+        node.begin()
+        cluster.wait(lambda: node.ask("SET", "new", "1") == "OK", "a write succeeds", FORM_S)
+        self.assertEqual(node.ask("ACL", "USERS"), ["default", "shop"])
+
     def test_a_node_with_any_data_is_refused(self):
         cluster = self.cluster()
         cluster.add()

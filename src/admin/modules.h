@@ -12,6 +12,7 @@ namespace quoris::server {
 class ClusterAdmin;
 class ClusterReplies;
 struct MapWatch;
+class StoredUsers;
 
 // What commands do to the node as a whole. The assembly implements it.
 class NodeControl {
@@ -45,6 +46,7 @@ struct Modules : MonitoringParts {
   NodeControl& control;
   MapWatch* map_watch = nullptr;          // null on a standalone node
   ClusterAdmin* cluster_admin = nullptr;  // null on a standalone node
+  StoredUsers* stored_users = nullptr;    // null in a cluster
 };
 
 // Turns the handler of a lower module, which sees less of the node, into that of a row.

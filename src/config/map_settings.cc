@@ -192,7 +192,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
   }
-  for (topology::Setting& user : users_to_found_with(settings.values())) {
+  for (topology::Setting& user : users_to_found_with(settings.values().users)) {
     found.push_back(std::move(user));
   }
   return found;

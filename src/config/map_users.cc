@@ -341,11 +341,11 @@ UserComparison compare_users(const ClusterMap& map, std::span<const std::string>
   return {.differing = differing, .undeclared = stored.size()};
 }
 
-std::vector<Setting> users_to_found_with(const SettingValues& values) {
+std::vector<Setting> users_to_found_with(std::span<const std::string> lines) {
   std::vector<Setting> found;
-  if (values.users.empty()) return found;
+  if (lines.empty()) return found;
   found.push_back(first_setting(topology::kUsersSetting, {}));
-  for (const std::string& line : values.users) {
+  for (const std::string& line : lines) {
     found.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
   }
   return found;

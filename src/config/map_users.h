@@ -19,7 +19,6 @@
 #include "cluster/topology/map_change.h"
 #include "resp/reply_writer.h"
 #include "server/exec/node_context.h"
-#include "server/settings/settings.h"
 
 namespace quoris::member {
 class Member;
@@ -103,7 +102,8 @@ struct UserComparison {
 [[nodiscard]] UserComparison compare_users(const topology::ClusterMap& map,
                                            std::span<const std::string> lines);
 
-// Returns the startup users as map settings, for a cluster that this node bootstraps.
-[[nodiscard]] std::vector<topology::Setting> users_to_found_with(const SettingValues& values);
+// Returns these users as map settings, for a cluster that this node bootstraps.
+[[nodiscard]] std::vector<topology::Setting> users_to_found_with(
+    std::span<const std::string> lines);
 
 }  // namespace quoris::server

@@ -9,6 +9,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "config/map_watch.h"
+#include "config/stored_users.h"
 #include "monitoring/cluster_reports.h"
 #include "monitoring/recorder.h"
 #include "monitoring/verdict/node_conditions.h"
@@ -93,7 +94,7 @@ Node::Node(const Parts& parts)
     modules_.cluster_admin = cluster_admin_.get();
   }
   runtime_.refresh_time();
-  exec_.rights().start();
+  start_users();
   runtime_.note_start();
   last_turn_cpu_ns_ = runtime_.env().clock.thread_cpu_ns();
   settings_changed();
@@ -109,6 +110,14 @@ Modules Node::assemble_modules() {
   const MonitoringParts monitoring{switchover, *tracer_};
   return {monitoring, cluster_replies_, *this};
 }
+
+void Node::start_users() {
+  exec_.rights().start();
+  if (runtime_.cluster() == nullptr) stored_users_ = std::make_unique<StoredUsers>(modules_);
+  modules_.stored_users = stored_users_.get();
+}
+
+Status Node::restore_users() { return stored_users_ ? stored_users_->load() : ok(); }
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
@@ -379,6 +388,7 @@ void Node::tick() {
     exec_.search().waits().on_second();
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
+    if (stored_users_) stored_users_->tick();
     exec_.absent_watches().age();
     if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
   }

@@ -26,6 +26,7 @@ namespace quoris::server {
 
 class FinalSync;
 class FunctionJournal;
+class StoredUsers;
 
 class Node final : public TurnHandler,
                    public NodeControl,
@@ -49,6 +50,9 @@ class Node final : public TurnHandler,
   ~Node() override;
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
+
+  // Puts a standalone node's stored users in force. Once, before it accepts clients.
+  [[nodiscard]] Status restore_users();
 
   // Begins to load what the directory holds. Once, when all else stands. A newcomer to a cluster
   // begins when it is let in: the cluster says how keys are hashed, and under which number writes
@@ -124,6 +128,7 @@ class Node final : public TurnHandler,
   void send_replies();
 
   [[nodiscard]] Modules assemble_modules();
+  void start_users();
   void look_for_cluster();
   void update_formation_gate();
   void look_for_merge();
@@ -155,6 +160,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<FunctionJournal> function_journal_;
   std::unique_ptr<DiskBacklog> disk_backlog_;
   ClusterReplies cluster_replies_;
+  std::unique_ptr<StoredUsers> stored_users_;  // null in a cluster
   // These five are null where the node runs alone.
   std::unique_ptr<MapWatch> map_watch_;
   std::unique_ptr<SharedData> shared_data_;

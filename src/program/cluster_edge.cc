@@ -19,6 +19,8 @@
 #include "config/declared/declaration.h"
 #include "config/map_functions.h"
 #include "config/map_settings.h"
+#include "config/map_users.h"
+#include "config/stored_users.h"
 #include "net/files.h"
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
@@ -156,6 +158,7 @@ std::string local_address(const std::vector<std::string>& bind) {
 struct MemberPlan {
   NodePorts ports;
   bool has_own_data = false;
+  std::optional<std::vector<std::string>> own_users{};  // that it stored as a standalone node
 };
 
 // Returns nothing for a standalone node. Only reads the directory, which need not exist.
@@ -193,7 +196,17 @@ Result<std::optional<MemberPlan>> plan_start(Disk& disk, const server::Settings&
   if (const Status fit = check_slots_ports(values); !fit) return fit.error();
   const Result<NodePorts> ports = find_ports(settings, *kept);
   if (!ports) return ports.error();
-  return std::optional(MemberPlan{.ports = *ports, .has_own_data = has_own_data});
+  MemberPlan plan{.ports = *ports, .has_own_data = has_own_data};
+  if (!has_directory || (*kept && (*kept)->is_member())) return std::optional(std::move(plan));
+  auto users = server::stored_users_at_start(disk, values);
+  if (!users) return users.error();
+  plan.own_users = std::move(users).value();
+  if (plan.own_users && !server::MapUsers::can_hold(*plan.own_users)) {
+    return Error{Errc::limit_exceeded,
+                 "a cluster is limited to 500 users, with 4 KiB of rules each and 256 KiB in "
+                 "total. Start the node without cluster-port, and delete users (ACL DELUSER)"};
+  }
+  return std::optional(std::move(plan));
 }
 
 // The part that the settings alone decide.
@@ -255,6 +268,7 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
   context.settings.enter_cluster(plan.ports.client, plan.ports.cluster);
   std::unique_ptr<ClusterEdge> self(new ClusterEdge(context, std::move(on_fatal)));
   self->has_own_data_ = plan.has_own_data;
+  self->own_users_ = plan.own_users;
   if (const Status made = self->make_parts(); !made) return made.error();
   if (const Status opened = self->open_member(); !opened) return opened.error();
   self->leave_functions();
@@ -301,6 +315,15 @@ void ClusterEdge::leave_functions() {
 
 member::StartConfig ClusterEdge::start_config() const {
   member::StartConfig config = config_of(context_.settings);
+  if (own_users_) {
+    std::erase_if(config.settings, [](const topology::Setting& setting) {
+      return topology::kUserLines.includes(setting.name) || topology::kUsersSetting == setting.name;
+    });
+    std::ranges::move(server::users_to_found_with(*own_users_),
+                      std::back_inserter(config.settings));
+    // Without this flag, a configured user that a command has deleted would return.
+    if (own_users_->empty()) config.settings.push_back(first_setting(topology::kUsersSetting, {}));
+  }
   std::vector<topology::Setting> functions = own_functions();
   std::ranges::move(
       server::adoption_at_bootstrap(context_.settings, has_own_data_ || !functions.empty()),

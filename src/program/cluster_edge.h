@@ -95,6 +95,7 @@ class ClusterEdge final {
 
   Context context_;
   OnFatal on_fatal_;
+  std::optional<std::vector<std::string>> own_users_;  // of a former standalone node
   bool has_own_data_ = false;  // of a node that ran alone: the cluster is founded with it
   Log log_;
   // In the order in which they need each other.

@@ -197,6 +197,7 @@ Status Server::start() {
   if (Status status = fit_maxclients(); !status) return status;
   make_node();
   if (Status status = node_->modules().failover->restore_role(); !status) return status;
+  if (Status status = node_->restore_users(); !status) return status;
   if (Status status = listen(); !status) return status;
   if (Status status = watch_signals(); !status) return status;
   announce();

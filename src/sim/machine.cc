@@ -163,7 +163,8 @@ void Machine::start() {
   life_->node->storage().outbox().add_listener(*this);
   world_.network().listen(host_, kClientPort, life_->node->connections().clients());
   loop_.set_turn_handler(this);
-  const Status restored = life_->node->modules().failover->restore_role();
+  Status restored = life_->node->modules().failover->restore_role();
+  if (restored) restored = life_->node->restore_users();
   if (state_ == State::off) return;
   if (!restored) return fail_start(restored.error());
   life_->node->start();

@@ -23,8 +23,8 @@ namespace {
 bool is_member_state(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
-       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName,
-       persistence::kRaftCommitName});
+       persistence::kFunctionsName, persistence::kUsersName, raft::kStateName,
+       persistence::kEndMarkName, persistence::kRaftCommitName});
   return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
          name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix) ||
          name == departure_marker_name(DepartureMarker::outdated);

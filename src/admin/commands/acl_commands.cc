@@ -14,6 +14,7 @@
 #include "config/declared/configured_users.h"
 #include "config/map_watch.h"
 #include "config/start_users.h"
+#include "config/stored_users.h"
 #include "server/exec/node_context.h"
 #include "server/runtime/random_hex.h"
 
@@ -58,6 +59,19 @@ void reply_denial(resp::ReplyWriter& reply, const access::DenialEntry& entry, in
 
 }  // namespace
 
+bool store_users(NodeContext& context) {
+  StoredUsers* const users = context.node().stored_users;
+  const Status stored = users == nullptr ? ok() : users->store();
+  if (stored) return true;
+  context.node().runtime.log().write(
+      LogLevel::warning,
+      "cannot store the users: {}. A restart undoes their last changes until the disk works again",
+      stored.error().message);
+  context.reply().error("ERR the change is in effect, but a restart may undo it: " +
+                        stored.error().message);
+  return false;
+}
+
 // --- users ---------------------------------------------------------------------------------------
 
 void handle_acl_setuser(NodeContext& context) {
@@ -74,7 +88,7 @@ void handle_acl_setuser(NodeContext& context) {
     return node.map_watch->users.apply(context, name, context.arguments().subspan(3));
   }
   node.exec.rights().put(std::move(user), &context.session());
-  context.reply().ok();
+  if (store_users(context)) context.reply().ok();
 }
 
 void handle_acl_deluser(NodeContext& context) {
@@ -96,7 +110,7 @@ void handle_acl_deluser(NodeContext& context) {
   const auto removed = std::ranges::count_if(names, [&](std::string_view name) {
     return node.exec.rights().remove(name, &context.session());
   });
-  context.reply().integer(removed);
+  if (store_users(context)) context.reply().integer(removed);
 }
 
 void handle_acl_getuser(NodeContext& context) {
@@ -209,7 +223,8 @@ void handle_acl_load(NodeContext& context) {
     static_cast<void>(node.exec.rights().remove(name, &context.session()));
   }
   node.exec.rights().replace_all(std::move(users).value(), &context.session());
-  context.reply().ok();
+  node.stored_users->note_acl_file(lines);
+  if (store_users(context)) context.reply().ok();
 }
 
 void handle_acl_save(NodeContext& context) {
@@ -222,7 +237,11 @@ void handle_acl_save(NodeContext& context) {
   std::string text;
   for (const auto& [name, user] : node.exec.rights().users()) text += access::line_of(*user) + '\n';
   const Status written = node.runtime.edge().replace_file(path, text);
-  if (written) return context.reply().ok();
+  if (written) {
+    if (node.stored_users != nullptr) node.stored_users->note_acl_file(node.exec.rights().lines());
+    if (store_users(context)) context.reply().ok();
+    return;
+  }
   node.runtime.log().write(LogLevel::warning,
                            "ACL SAVE failed: {}. The users were not saved; check the permissions "
                            "of aclfile and the disk",

@@ -17,6 +17,9 @@ void handle_acl_list(NodeContext& context);
 void handle_acl_load(NodeContext& context);
 void handle_acl_log(NodeContext& context);
 void handle_acl_save(NodeContext& context);
+// Makes a standalone node's changed users durable. Writes an error and returns false if that fails.
+[[nodiscard]] bool store_users(NodeContext& context);
+
 void handle_acl_setuser(NodeContext& context);
 void handle_acl_users(NodeContext& context);
 void handle_acl_whoami(NodeContext& context);

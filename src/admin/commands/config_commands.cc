@@ -7,6 +7,7 @@
 
 #include "access/password.h"
 #include "access/user.h"
+#include "admin/commands/acl_commands.h"
 #include "admin/modules.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
@@ -15,6 +16,7 @@
 #include "config/map_settings.h"
 #include "config/map_users.h"
 #include "config/map_watch.h"
+#include "config/stored_users.h"
 #include "server/exec/node_context.h"
 #include "server/settings/client_port.h"
 #include "server/settings/config_file.h"
@@ -124,7 +126,13 @@ void handle_config_set(NodeContext& context) {
 void change_settings(NodeContext& context, std::span<const Settings::Change> changes) {
   const member::Member* const cluster = context.node().runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) {
-    if (change_own_settings(context, changes)) context.reply().ok();
+    Rights& rights = context.node().exec.rights();
+    const uint64_t version = rights.version();
+    if (!change_own_settings(context, changes)) return;
+    // The stored password may be another one than the setting's.
+    if (changes.size() == 1 && find_setting(changes.front().name) == find_setting("requirepass"))
+      rights.apply_password();
+    if (rights.version() == version || store_users(context)) context.reply().ok();
   } else if (!set_in_map(context, changes) && !set_password_in_map(context, changes)) {
     change_member_settings(context, changes);
   }
@@ -168,9 +176,10 @@ void handle_config_rewrite(NodeContext& context) {
     return;
   }
   node.failover->note_config_rewrite();
+  if (node.stored_users != nullptr) node.stored_users->note_config_rewrite();
   node.runtime.log().write(LogLevel::notice, "CONFIG REWRITE saved the current settings to {}",
                            path);
-  context.reply().ok();
+  if (store_users(context)) context.reply().ok();
 }
 
 void handle_config_help(NodeContext& context) {

@@ -104,10 +104,9 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_users,
                     .lines = &special::user_lines,
                     .allowed = "a name and the rules of ACL SETUSER"},
-     .help =
-         "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
-         "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
-         "made by ACL SETUSER. If the cluster already has users, a difference is only reported."},
+     .help = "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
+             "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
+             "made by ACL SETUSER. A start applies only the lines that you have edited."},
     {.name = "aclfile",
      .group = SettingGroup::network,
      .flags = immutable,

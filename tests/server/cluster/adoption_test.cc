@@ -121,7 +121,7 @@ class DeclaringCluster : public topology::testing::TestCluster {
   }
 
   void set_user(const std::string& line) {
-    put(users_to_found_with(settings_of({{"user", line}}).values()));
+    put(users_to_found_with(settings_of({{"user", line}}).values().users));
     lead();
   }
 
@@ -327,7 +327,7 @@ TEST_CASE("declared: users outlast the only member that was configured with them
   fails_with("users: they leave with the only member that declared them");
   DeclaringCluster cluster;
   const Flags flags{{"user", "app on >a"}};
-  cluster.put(users_to_found_with(settings_of(flags).values()));
+  cluster.put(users_to_found_with(settings_of(flags).values().users));
   cluster.put(first_configured_users(settings_of(flags).values().users));
   cluster.start(3, flags);
   cluster.lose(3);

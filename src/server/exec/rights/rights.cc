@@ -117,7 +117,10 @@ void Rights::settings_changed() {
     counts_requests_ = rates_.is_on();
     for (Session* session : connections_.clients().all()) bind(*session);
   }
-  if (runtime_.values().requirepass == password_) return;
+  if (runtime_.values().requirepass != password_) apply_password();
+}
+
+void Rights::apply_password() {
   password_ = runtime_.values().requirepass;
   User changed = *default_;
   changed.set_password(password_);
@@ -287,8 +290,16 @@ const User* Rights::find(std::string_view name) const {
   return found == users_.end() ? nullptr : found->second.get();
 }
 
+std::vector<std::string> Rights::lines() const {
+  std::vector<std::string> lines;
+  lines.reserve(users_.size());
+  for (const auto& [name, user] : users_) lines.push_back(access::line_of(*user));
+  return lines;
+}
+
 void Rights::put(User user, const Session* requester) {
   const auto known = users_.find(user.name());
+  if (known == users_.end() || known->second->describe() != user.describe()) ++version_;
   if (known == users_.end()) {
     const std::string name = user.name();
     users_.emplace(name, std::make_unique<User>(std::move(user)));
@@ -311,6 +322,7 @@ bool Rights::remove(std::string_view name, const Session* requester) {
     close(*session, requester);
   }
   users_.erase(found);
+  ++version_;
   return true;
 }
 

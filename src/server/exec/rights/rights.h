@@ -53,6 +53,9 @@ class Rights {
   // limited each request is looked at.
   void settings_changed();
 
+  // Makes `requirepass` the default user's only password, even if the setting has not changed.
+  void apply_password();
+
   // The default user already has the present `requirepass`, so settings_changed() leaves it alone.
   void note_password_in_force();
 
@@ -99,6 +102,12 @@ class Rights {
 
   // --- users ------------------------------------------------------------------------------------
   [[nodiscard]] const Users& users() const { return users_; }
+
+  // All users as ACL LIST shows them.
+  [[nodiscard]] std::vector<std::string> lines() const;
+
+  // Grows with each change of a user.
+  [[nodiscard]] uint64_t version() const { return version_; }
 
   // Null: there is none.
   [[nodiscard]] const access::User* find(std::string_view name) const;
@@ -148,6 +157,7 @@ class Rights {
   access::User* default_;  // one of them
   access::User nobody_;
   std::string password_;  // `requirepass`, as it was taken over last
+  uint64_t version_ = 0;
   access::DenialLog log_;
   RateLimits rates_;
   bool counts_requests_ = false;  // a rate is limited, and the sessions know it

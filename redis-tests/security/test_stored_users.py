@@ -1,0 +1,92 @@
+"""A standalone node keeps its users, and a start applies only edits of the configured ones."""
+
+import unittest
+from pathlib import Path
+
+from support.fixtures.config_file import use_config
+from support.harness import QUORIS, Server, quoris_is_oracle
+from support.resp import Client
+
+ADMIN = "user admin on >admin ~* &* +@all\n"
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis forgets its users")
+
+
+def logins(port, *names):
+    """Returns those of the logins, each as "user:password", that work."""
+    def works(login):
+        with Client(("127.0.0.1", port)) as client:
+            return not client.ask("AUTH", *login.split(":")).is_error
+    return [login for login in names if works(login)]
+
+
+class StoredUsers(unittest.TestCase):
+    def setUp(self):
+        self.server = Server(QUORIS, "--appendonly", "yes", started=False)
+        self.addCleanup(self.server.stop)
+        self.file = Path(self.server.folder, "quoris.users")
+
+    def start(self, text):
+        self.config = use_config(self.server, ADMIN + text)
+        self.server.start()
+
+    def restart(self, text=None):
+        self.server.kill()
+        if text is not None:
+            self.config.write_text(ADMIN + text)
+        self.server.start()
+
+    def call(self, *commands):
+        with self.server.client() as client:
+            client.call("AUTH", "admin", "admin")
+            for command in commands:
+                client.call(*command.split())
+
+    def logins(self, *names):
+        return logins(self.server.port, *names)
+
+    def test_a_restart_applies_edits_and_undoes_no_command(self):
+        self.start("user gone on >a\nuser shop on >a\nuser app on >a\nuser old on >a\n")
+        self.assertFalse(self.file.exists())
+        self.call("ACL DELUSER gone", "ACL SETUSER shop resetpass >b", "ACL SETUSER new on >a",
+                  "ACL SETUSER default off")
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        names = ("gone:a", "shop:a", "shop:b", "app:a", "app:b", "old:a", "new:a", "default:a")
+        self.restart()
+        self.assertEqual(self.logins(*names), ["shop:b", "app:a", "old:a", "new:a"])
+        self.restart("user gone on >a\nuser shop on >a\nuser app on >b\n")
+        self.assertEqual(self.logins(*names), ["shop:b", "app:b", "new:a"])
+
+    def test_the_password_is_that_of_the_last_command_or_edit(self):
+        names = ("default:a", "default:b", "default:c", "default:any")
+        self.start("requirepass a\n")
+        self.call("CONFIG SET requirepass b")
+        self.restart()
+        self.assertEqual(self.logins(*names), ["default:b"])
+        self.call("CONFIG SET requirepass a")
+        self.assertEqual(self.logins(*names), ["default:a"])
+        self.restart("requirepass c\n")
+        self.assertEqual(self.logins(*names), ["default:c"])
+
+    def test_a_rewritten_file_counts_as_no_edit(self):
+        self.start("")
+        self.call("ACL SETUSER shop on >a", "CONFIG SET requirepass a", "CONFIG REWRITE",
+                  "ACL DELUSER shop", "ACL SETUSER default resetpass >b")
+        self.restart()
+        self.assertEqual(self.logins("shop:a", "default:a", "default:b"), ["default:b"])
+
+    def test_a_damaged_file_stops_the_start(self):
+        self.start("")
+        self.call("ACL SETUSER default off")
+        self.server.kill()
+        self.file.write_text(self.file.read_text().replace(" off ", " on "))
+        self.server.launch()
+        self.assertEqual(self.server.process.wait(30), 1)
+        self.assertIn("cannot load the stored users", self.server.output())
+
+
+if __name__ == "__main__":
+    unittest.main()
