@@ -159,6 +159,24 @@ class Standalone(ContinuousTest):
         self.follow(self.target)
         self.quoris(*command, "--follow", self.backup, status=1, says="in use")
 
+    def test_users_are_restored_as_they_were_at_the_moment(self):
+        source, = self.site()
+        call(source, "ACL", "SETUSER", "former", "on", ">old")
+        process = self.follow(source)
+        self.catch_up(source)
+        before = self.next_heartbeat()
+        call(source, "ACL", "SETUSER", "app", "on", ">new")
+        self.catch_up(source)
+        self.end(process)
+        call(source, "ACL", "DELUSER", "former")
+        self.follow(source)
+        self.catch_up(source)
+        self.quoris("restore", self.backup, "--users", *self.to)
+        self.assertEqual(call(self.target, "ACL", "LIST"), call(source, "ACL", "LIST"))
+        call(self.target, "ACL", "DELUSER", "app")
+        self.quoris("restore", self.backup, "--users", "--replace", "--until", before, *self.to)
+        self.assertEqual(call(self.target, "ACL", "USERS"), [b"default", b"former"])
+
     def test_a_closed_stream_is_logged_as_a_reconnection(self):
         self.follow(self.target)
 

@@ -28,10 +28,9 @@ class Monitoring(ToolTest, FollowingTest):
             self.assertEqual(link["address"], f"127.0.0.1:{source.port}")
             self.assertGreaterEqual(link["lag_ms"], 0)
         self.assertNotIn(b"users", self.await_status(nodes[1], " s behind"))
-        call(source, "ACL", "SETUSER", "app", "on", ">new")
         call(source, "ACL", "SETUSER", "worker", "on")
         call(nodes[1], "ACL", "SETUSER", "app", "on", ">old")
-        self.await_status(nodes[1], "users differ from the source's: app, worker\n")
+        self.await_status(nodes[1], "users differ from the source's: app\n")
         source.kill()
         wait_until(lambda: samples(nodes[1], "quoris_standby_lag_seconds") > [1.5]
                    and samples(nodes[1], "redis_master_link_up") == [0], "the lag grows",

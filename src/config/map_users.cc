@@ -93,6 +93,7 @@ void MapUsers::refresh() {
 }
 
 void MapUsers::load(const ClusterMap& map, LogIndex before) {
+  node_.exec.rights().set_carried(map.get(topology::kCarriedUsersSetting).value_or(""));
   if (!has_users(map)) return;
   std::string lines = "\n";
   for (const Setting& setting : map.settings) {

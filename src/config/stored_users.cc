@@ -25,6 +25,7 @@ struct UsersFile {
   std::vector<std::string> lines{};  // the default user's too
   access::ConfiguredUsers configured{};
   std::string passwords{};
+  std::string carried{};
 };
 
 Result<std::optional<UsersFile>> read_users_file(Disk& disk, const std::string& directory) {
@@ -43,7 +44,8 @@ Result<std::optional<UsersFile>> read_users_file(Disk& disk, const std::string& 
   };
   UsersFile file{
       .configured = {.names = tags("configured-names"), .lines = tags("configured-lines")},
-      .passwords = tags("configured-passwords")};
+      .passwords = tags("configured-passwords"),
+      .carried = tags("carried")};
   for (const auto& [name, value] : record->fields) {
     if (name != "line") continue;
     const auto user =
@@ -98,9 +100,10 @@ Status StoredUsers::load() {
     users.push_back(user_of_stored_line(line));
   }
   rights.replace_all(std::move(users), nullptr);
+  rights.set_carried(file->carried);
   if (!std::ranges::equal(configured, rights.lines(), &access::are_same_user)) {
     node_.runtime.log().write(
-        LogLevel::notice, "the users differ from the configured ones, by commands that {} records",
+        LogLevel::notice, "the users differ from the configured ones, by changes that {} records",
         persistence::join(directory->path(), persistence::kUsersName));
   }
   has_file_ = true;
@@ -118,6 +121,7 @@ Status StoredUsers::write() {
   record.add("configured-names", configured_.names);
   record.add("configured-lines", configured_.lines);
   record.add("configured-passwords", passwords_);
+  record.add("carried", rights.carried());
   for (std::string& line : rights.lines()) record.add("line", std::move(line));
   return persistence::replace_record(node_.runtime.env().disk,
                                      node_.storage.durability().directory()->path(),

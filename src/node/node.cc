@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "config/carried_users.h"
 #include "config/map_watch.h"
 #include "config/stored_users.h"
 #include "monitoring/cluster_reports.h"
@@ -66,7 +67,7 @@ Node::Node(const Parts& parts)
       jobs_(std::make_unique<Jobs>()),
       followers_(std::make_unique<Followers>(
           FullCopies::Parts{runtime_, storage_, exec_.exports(), *journal_, *replicaof_},
-          connections_)),
+          connections_, exec_.rights())),
       modules_(assemble_modules()),
       recorder_(std::make_unique<Recorder>(modules_)),
       failover_(std::make_unique<Failover>(modules_)) {
@@ -115,6 +116,10 @@ void Node::start_users() {
   exec_.rights().start();
   if (runtime_.cluster() == nullptr) stored_users_ = std::make_unique<StoredUsers>(modules_);
   modules_.stored_users = stored_users_.get();
+  carried_users_ = std::make_unique<CarriedUsers>(modules_, stored_users_.get());
+  replicaof_->users = {
+      .take = [this](resp::SourceUsers users) { carried_users_->take(std::move(users)); },
+      .is_applying = [this] { return carried_users_->is_applying(); }};
 }
 
 Status Node::restore_users() { return stored_users_ ? stored_users_->load() : ok(); }
@@ -235,6 +240,7 @@ inline void Node::run_requests(Turn& turn) {
 // it need those mutations to be in the log.
 inline void Node::publish_effects(const Turn& turn) {
   function_journal_->update();
+  followers_->send_changed_users();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
   journal_->poll();
@@ -400,6 +406,7 @@ void Node::tick() {
   exec_.tracking().tick();
   journal_->tick();
   disk_backlog_->tick();
+  carried_users_->tick();
   replicaof_->tick();
   failover_->tick();
   jobs_->tick();

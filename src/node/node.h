@@ -24,6 +24,7 @@
 
 namespace quoris::server {
 
+class CarriedUsers;
 class FinalSync;
 class FunctionJournal;
 class StoredUsers;
@@ -161,6 +162,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<DiskBacklog> disk_backlog_;
   ClusterReplies cluster_replies_;
   std::unique_ptr<StoredUsers> stored_users_;  // null in a cluster
+  std::unique_ptr<CarriedUsers> carried_users_;
   // These five are null where the node runs alone.
   std::unique_ptr<MapWatch> map_watch_;
   std::unique_ptr<SharedData> shared_data_;

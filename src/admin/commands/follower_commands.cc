@@ -9,6 +9,7 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "resp/link_frames.h"
 #include "server/exec/node_context.h"
 #include "sites/followers/followers.h"
 #include "sites/jobs/snapshot_sender.h"
@@ -84,7 +85,12 @@ void handle_replconf(NodeContext& context) {
       if (i + 3 < context.count() && command::is(context.argument(i + 2), "name"))
         handshake.name = context.argument(i + 3).substr(0, kFollowerNameBytesMax);
       handshake.identity = source_identity(context.node().runtime.cluster(), session);
-      return context.reply().simple(handshake.identity);
+      const size_t last = context.count() - 1;
+      handshake.takes_frames = last > i + 1 && command::is(context.argument(last - 1), "frames") &&
+                               context.argument(last) == "1";
+      std::string reply = handshake.identity;
+      if (handshake.takes_frames) reply.replace(0, reply.find(' '), resp::kFramedIdentity);
+      return context.reply().simple(reply);
     }
     const std::string error = set_replconf_option(session, handshake, name, value);
     if (!error.empty()) return context.reply().error(error);

@@ -10,8 +10,10 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "resp/link_frames.h"
 #include "routing/client_address.h"
 #include "server/connection/connections.h"
+#include "server/exec/rights/rights.h"
 #include "server/runtime/runtime.h"
 #include "sites/followers/full_copies.h"
 #include "sites/followers/full_copy.h"
@@ -114,6 +116,7 @@ void Follower::on_resume(const JournalAnswer& answer) {
   id_ = announced_id(parts_.runtime, answer.status);
   send(handshake_.knows_psync2 ? fmt::format("+CONTINUE {}\r\n", id_) : "+CONTINUE\r\n");
   phase_ = Phase::streaming;
+  send_users();
   on_journal(answer);
 }
 
@@ -182,6 +185,7 @@ void Follower::send_snapshot() {
   heard_ns_ = now_ns();  // a follower sends nothing while it receives the file
   snapshot_sent_ += send_file(copy_->snapshot(), snapshot_sent_);
   if (snapshot_sent_ == copy_->snapshot().size()) phase_ = Phase::streaming;
+  send_users();
 }
 
 void Follower::send_tail() {
@@ -240,8 +244,27 @@ size_t Follower::send_file(persistence::SpillFile& file, uint64_t offset) {
   return bytes.size();
 }
 
+void Follower::send_changed_users() {
+  if (handshake_.takes_frames && room() > 0) send_users();
+}
+
+void Follower::send_users() {
+  const uint64_t version = parts_.rights.version();
+  if (!handshake_.takes_frames || phase_ != Phase::streaming || sent_users_ == version) return;
+  // Without a lease, this node may have users that the cluster has deleted.
+  const member::Member* const cluster = parts_.runtime.cluster();
+  if (is_closing() || (cluster != nullptr && !cluster->has_lease())) return;
+  sent_users_ = version;
+  session_.out().append(resp::users_frame(parts_.rights.for_follower(session_.bound_by)));
+  parts_.connections.replies().mark(session_);
+}
+
 void Follower::send(std::string_view bytes) {
   if (bytes.empty() || is_closing()) return;
+  if (handshake_.takes_frames && phase_ == Phase::streaming) {
+    send_users();
+    session_.out().append(resp::stream_frame_header(bytes.size()));
+  }
   sent_ns_ = now_ns();
   parts_.stats.output_bytes += bytes.size();
   // A block is freed only as a whole, and a slow link must make room within repl-timeout.
@@ -293,6 +316,7 @@ void Follower::check_addresses() {
 
 void Follower::tick(size_t buffer_bytes) {
   check_addresses();
+  send_changed_users();
   buffer_bytes_ = std::max(buffer_bytes, kBufferBytesMin);
   const bool awaits_reply = phase_ < Phase::sending_snapshot && !is_closing();
   if (awaits_reply && now_ns() >= sent_ns_ + kNsPerSecond) send("\n");

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,6 +29,7 @@ class Connections;
 class FullCopies;
 class FullCopy;
 class JournalClient;
+class Rights;
 class Session;
 struct JournalAnswer;
 
@@ -37,6 +39,7 @@ struct FollowerHandshake {
   uint16_t port = 0;
   bool knows_psync2 = false;
   bool knows_missing_line = false;  // +MISSING may precede a snapshot
+  bool takes_frames = false;        // resp/link_frames.h
   bool wants_only_functions = false;
   bool is_valkey_9 = false;   // or later
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends
@@ -62,6 +65,7 @@ class Follower {
     Runtime& runtime;
     Connections& connections;
     JournalClient& journal;
+    const Rights& rights;
     FullCopies& copies;
     FollowerStats& stats;
   };
@@ -76,6 +80,8 @@ class Follower {
   void start(std::string_view id, int64_t next_byte);
   void acknowledge(uint64_t offset);
   void on_copy_progress();
+  // Does nothing while the buffer is full, because the users precede the next bytes in any case.
+  void send_changed_users();
   // Sends keepalives, applies repl-timeout, and resizes the buffer.
   void tick(size_t buffer_bytes);
 
@@ -96,6 +102,7 @@ class Follower {
   void read_journal();
   void on_journal(const JournalAnswer& answer);
   void check_addresses();
+  void send_users();
 
   [[nodiscard]] size_t room() const;
   // Returns the number of bytes sent.
@@ -114,7 +121,8 @@ class Follower {
   uint64_t offset_ = 0;  // of the next byte of the journal
   std::shared_ptr<FullCopy> copy_;
   uint64_t snapshot_sent_ = 0;
-  LogIndex checked_map_{0};  // its addresses are those of the handshake
+  LogIndex checked_map_{0};             // its addresses are those of the handshake
+  std::optional<uint64_t> sent_users_;  // their Rights::version()
   uint64_t acknowledged_ = 0;
   bool has_acknowledged_ = false;
   bool is_reading_ = false;

@@ -8,7 +8,7 @@
 
 namespace quoris::server {
 
-Followers::Followers(const FullCopies::Parts& parts, Connections& connections)
+Followers::Followers(const FullCopies::Parts& parts, Connections& connections, const Rights& rights)
     : storage_(parts.storage),
       copies_(parts,
               [this] {
@@ -17,6 +17,7 @@ Followers::Followers(const FullCopies::Parts& parts, Connections& connections)
       parts_{.runtime = parts.runtime,
              .connections = connections,
              .journal = parts.journal,
+             .rights = rights,
              .copies = copies_,
              .stats = stats_},
       reports_(parts.runtime) {}

@@ -18,7 +18,7 @@ class Followers {
  public:
   static constexpr size_t kFollowersMax = 32;
 
-  Followers(const FullCopies::Parts& parts, Connections& connections);
+  Followers(const FullCopies::Parts& parts, Connections& connections, const Rights& rights);
 
   // Returns what the client has declared so far, for REPLCONF to change.
   [[nodiscard]] FollowerHandshake& handshake(const Session& session);
@@ -29,6 +29,11 @@ class Followers {
   void acknowledge(const Session& session, uint64_t offset);
   // Called before any session is destroyed.
   void forget(const Session& session);
+
+  // Called in each turn, so that a switchover does not overtake a change of the users.
+  void send_changed_users() {
+    for (auto& [id, follower] : followers_) follower.send_changed_users();
+  }
 
   void tick();
 

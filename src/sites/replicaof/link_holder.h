@@ -30,6 +30,7 @@ namespace quoris::server {
 
 // What a process keeps from one holder to the next.
 struct HolderMemory {
+  const LinkUsers& users;
   LoadingFlag loading_flag;
   const HistoryCheck& may_discard_history;
   const std::function<void()>& on_following_quoris;
@@ -96,6 +97,11 @@ class LinkHolder final : private SourceLink::Taker {
 
   void begin_stream(const StreamPlace& place, const rdb::FileReader* snapshot) override;
   void take_piece(StreamPiece&& piece) override;
+
+  void take_users(resp::SourceUsers users) override { memory_.users.take(std::move(users)); }
+
+  [[nodiscard]] bool is_applying_users() override { return memory_.users.is_applying(); }
+
   void on_ended(const std::string& why) override;
 
   // --- link_holder.cc

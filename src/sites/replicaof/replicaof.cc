@@ -23,7 +23,8 @@ namespace quoris::server {
 Replicaof::Replicaof(const LinkParts& parts)
     : parts_(parts),
       memory_(
-          std::make_unique<HolderMemory>(HolderMemory{.loading_flag = LoadingFlag(runtime_),
+          std::make_unique<HolderMemory>(HolderMemory{.users = users,
+                                                      .loading_flag = LoadingFlag(runtime_),
                                                       .may_discard_history = may_discard_history,
                                                       .on_following_quoris = on_following_quoris,
                                                       .store_role = store_role})),

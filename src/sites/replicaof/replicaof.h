@@ -90,6 +90,7 @@ class Replicaof {
   void hold_stream();
   void on_hold();
 
+  LinkUsers users;
   // If set, this is polled before a full sync drops a journal that the source may lack.
   HistoryCheck may_discard_history;
   // If set, a standalone node calls this before its link to Quoris shows as up.

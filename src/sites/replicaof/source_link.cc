@@ -95,7 +95,8 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
-  greetings_.push_back({"REPLCONF", "quoris", "2", "name", name_for_source(runtime)});
+  greetings_.push_back(
+      {"REPLCONF", "quoris", "2", "name", name_for_source(runtime), "frames", "1"});
   // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(
@@ -173,7 +174,8 @@ bool SourceLink::would_fit_in_parts() const {
 }
 
 bool SourceLink::wants_more() const {
-  if (state_ == State::stream) return taker_.has_room_for_stream() && memory_shortage() == 0;
+  if (state_ == State::stream)
+    return ahead_.empty() && taker_.has_room_for_stream() && memory_shortage() == 0;
   if (state_ == State::settling) return false;
   if (state_ == State::snapshot && is_all_there()) return false;
   if (state_ == State::snapshot && staged_) return true;
@@ -212,6 +214,7 @@ void SourceLink::on_read(size_t count) {
 void SourceLink::go_on() {
   if (state_ == State::snapshot && is_loading()) read_keys();
   if (state_ == State::settling && taker_.is_through()) begin_stream();
+  if (state_ == State::stream && !ahead_.empty()) take_stream(std::exchange(ahead_, {}));
   if (state_ == State::stream && !stream_) fail(disconnected_);
   if (!stream_ || !has_stopped_ || !wants_more()) return;
   has_stopped_ = false;
@@ -279,6 +282,7 @@ bool is_own_cluster_address(Runtime& runtime, const HostPort& address) {
 }
 
 void SourceLink::take_identity(std::string_view line) {
+  if (line.substr(1).starts_with(resp::kFramedIdentity)) frames_.emplace();
   peer_ = {.is_quoris = true,
            .addresses = source_addresses(line, options_.source, stream_->peer_address())};
   const std::string_view announced = line.substr(line.find(' ') + 1);
@@ -447,6 +451,20 @@ void SourceLink::begin_stream() {
 }
 
 void SourceLink::take_stream(std::string_view bytes) {
+  if (!frames_) return take_commands(bytes);
+  while (!bytes.empty() && state_ == State::stream) {
+    if (taker_.is_applying_users() && !QUORIS_PLANTED("users: the stream overtakes them")) {
+      ahead_ = bytes;
+      return timer_.set(kLoadPollUs);
+    }
+    Result<resp::LinkFrameReader::Part> part = frames_->take(bytes);
+    if (!part) return fail(part.error().message);
+    if (std::optional<resp::SourceUsers>& users = part->users) taker_.take_users(std::move(*users));
+    take_commands(part->stream);
+  }
+}
+
+void SourceLink::take_commands(std::string_view bytes) {
   if (bytes.empty()) return;
   const Status added =
       framer_.add(bytes, {.bulk_max = storage_.data_settings(kLinkPolicy).proto_max_bulk_len,

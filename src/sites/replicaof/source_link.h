@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "base/transport.h"
+#include "resp/link_frames.h"
 #include "resp/reply_parser.h"
 #include "sites/replicaof/link_timer.h"
 #include "sites/replicaof/snapshot_loader.h"
@@ -73,6 +74,9 @@ class SourceLink final : private ConnectHandler {
     // Commands follow from `place` on. `snapshot`: if there was one.
     virtual void begin_stream(const StreamPlace& place, const rdb::FileReader* snapshot) = 0;
     virtual void take_piece(StreamPiece&& piece) = 0;
+    // The rest of the stream waits while they are being applied.
+    virtual void take_users(resp::SourceUsers users) = 0;
+    [[nodiscard]] virtual bool is_applying_users() = 0;
     // All keys that have come so far were given.
     virtual void end_share() = 0;
 
@@ -169,6 +173,7 @@ class SourceLink final : private ConnectHandler {
   void end_snapshot();
   void begin_stream();
   void take_stream(std::string_view bytes);
+  void take_commands(std::string_view bytes);
   [[nodiscard]] bool wants_more() const;
 
   Runtime& runtime_;
@@ -195,8 +200,9 @@ class SourceLink final : private ConnectHandler {
   std::string missing_at_source_;
   std::string mark_;   // what stands behind it, if its length isn't known
   std::string tail_;   // the last bytes that came, as many as the mark has
-  std::string ahead_;  // what came behind it
+  std::string ahead_;  // what came behind it, or behind users that are being applied
 
+  std::optional<resp::LinkFrameReader> frames_;  // if the source has agreed to send frames
   StreamFramer framer_;
   bool has_frequent_pings_ = false;  // not if a Quoris standby relays the stream of a Redis
   std::array<char, 64UL * 1024> buffer_{};

@@ -11,6 +11,7 @@
 #include "persistence/paths.h"
 #include "persistence/segment.h"
 #include "tools/continuous/members_file.h"
+#include "tools/continuous/users_log.h"
 
 namespace quoris::tools::continuous {
 
@@ -53,7 +54,8 @@ Status Catalog::load() {
     } else if (name == numbers.name() + ".part" ||
                (is_journal && name.ends_with(persistence::kTemporarySuffix))) {
       leftovers.push_back(name);
-    } else if (name != "LOCK" && name != kMembersFileName && name != kSourceFileName) {
+    } else if (name != "LOCK" && name != kMembersFileName && name != kSourceFileName &&
+               !name.starts_with(kUsersLogName)) {
       foreign.push_back(name);
     }
   }

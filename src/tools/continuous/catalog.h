@@ -3,6 +3,7 @@
 //   base-HISTORY-OFFSET-TIME.zst   an archive; TIME is in Unix ms, just after its snapshot began
 //   journal-HISTORY-OFFSET.qjnl    see persistence/journal_files.h
 //   quoris.members, quoris.source  see members_file.h
+//   quoris.users-log               see users_log.h
 #pragma once
 
 #include <cstdint>

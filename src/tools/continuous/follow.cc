@@ -4,15 +4,18 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "base/units.h"
+#include "resp/link_frames.h"
 #include "resp/psync_reply.h"
 #include "tools/backup/source.h"
 #include "tools/continuous/catalog.h"
 #include "tools/continuous/members_file.h"
 #include "tools/continuous/pruner.h"
+#include "tools/continuous/users_log.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
@@ -41,6 +44,8 @@ class BackupFollower {
       return directory_in_use(options_.directory, catalog_.foreign.front());
     const auto lock = env_.disk.lock(options_.directory);
     if (!lock) return lock.error();
+    if (const Status read = users_.load(catalog_); !read)
+      log("WARNING: the earlier changes of users are lost: " + read.error().message);
     saved_members_ = read_members_file(env_.disk, options_.directory);
     if (!catalog_.bases.empty()) source_.resume(saved_members_);
     bool is_open = false;
@@ -137,9 +142,14 @@ class BackupFollower {
     });
   }
 
-  Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) const {
+  Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) {
+    const bool is_for_stream = stream_ == nullptr;
+    const bool wants_users = is_for_stream && !options_.is_data_only;
     // Other servers may refuse these without harm. Valkey sends field TTLs only to version 9.
-    const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory});
+    const auto quoris = connection.ask(
+        {"REPLCONF", "quoris", "1", "name", options_.directory, "frames", wants_users ? "1" : "0"});
+    if (is_for_stream) frames_.reset();
+    if (quoris && quoris->text.starts_with(resp::kFramedIdentity)) frames_.emplace();
     if (quoris && !quoris->text.starts_with("QUORIS"))
       static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));
     const auto allowed = connection.ask({"REPLCONF", "capa", "eof", "capa", "psync2"});
@@ -194,10 +204,38 @@ class BackupFollower {
     const Result<std::string_view> bytes = stream_->read_some(UINT64_MAX);
     if (!bytes) return bytes.error();
     pause_us_ = kFirstPauseUs;
-    journal_->size_files_for(pruner_.size_limit());
-    check_disk(journal_->append(*bytes, env_.edge.wall_ms()));
-    unpruned_bytes_ += bytes->size();
+    if (!frames_) return append(*bytes);
+    for (std::string_view rest = *bytes; !rest.empty() && disk_;) {
+      const Result<resp::LinkFrameReader::Part> part = frames_->take(rest);
+      if (!part) return stream_->close(part.error().message);
+      if (const std::optional<resp::SourceUsers>& users = part->users) record_users(*users);
+      if (!part->stream.empty()) check_disk(append(part->stream));
+    }
     return disk_;
+  }
+
+  Status append(std::string_view bytes) {
+    journal_->size_files_for(pruner_.size_limit());
+    check_disk(journal_->append(bytes, env_.edge.wall_ms()));
+    unpruned_bytes_ += bytes.size();
+    return disk_;
+  }
+
+  // If the backup's user has lost ACL LIST, only deletions are recorded.
+  void record_users(const resp::SourceUsers& users) {
+    const uint64_t history = catalog_.bases.back().history;
+    std::vector<std::string> lines = users.lines;
+    if (lines.empty()) {
+      lines = users_.users_before(history, UINT64_MAX).value_or(manifest_.users);
+      std::erase_if(lines, [&users](const std::string& line) {
+        return std::ranges::none_of(users.names, [&line](const std::string& name) {
+          return line.starts_with("user " + name + ' ');
+        });
+      });
+    }
+    // The entry must not name an offset that a crash takes back.
+    if (check_disk(journal_->sync()))
+      check_disk(users_.record(catalog_, history, journal_->end(), lines));
   }
 
   // The source hears only of durable bytes.
@@ -285,6 +323,9 @@ class BackupFollower {
                             std::max(pruner_.size_limit() / 4, pruner_.newest_base_bytes());
     if (!is_due || now_us < retry_base_at_us_) return;
     const Status added = add_base(address);
+    // A node of an older release sends no users, so those of the base are the newest.
+    if (added && !frames_ && users_.users_before(catalog_.bases.back().history, UINT64_MAX))
+      record_users({.lines = manifest_.users});
     save_members();
     base_pause_us_ = added ? 0 : std::clamp(2 * base_pause_us_, kCopyPauseMaxUs, kBasePauseMaxUs);
     retry_base_at_us_ = env_.edge.monotonic_us() + base_pause_us_;
@@ -323,6 +364,8 @@ class BackupFollower {
   KnownMembers saved_members_;
   std::unique_ptr<JournalFiles> journal_;  // of the newest base; null: a full copy is needed
   Connection* stream_ = nullptr;
+  std::optional<resp::LinkFrameReader> frames_;  // if the stream comes in frames
+  UsersLog users_;
   Status disk_ = ok();
   std::string problem_;
   uint64_t unpruned_bytes_ = 0;

@@ -11,6 +11,7 @@
 #include "base/units.h"
 #include "store/catalog_key.h"
 #include "tools/continuous/recovery_point.h"
+#include "tools/continuous/users_log.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
 
@@ -44,6 +45,21 @@ Status replay_journal(const Reader& reader, const RecoveryPoint& point, importin
   });
 }
 
+// A change at the point's offset came after its mark, but before the next command.
+Result<std::vector<std::string>> users_at(const Reader& reader, const RecoveryPoint& point,
+                                          const restore::Options& options, const Archive& base) {
+  UsersLog log;
+  if (const Status read = log.load(reader.catalog); !read && options.restores_users) {
+    if (!options.is_partial) return read.error();
+    reader.print("THE USERS ARE THOSE OF THE BASE: " + read.error().message);
+  }
+  uint64_t end = UINT64_MAX;
+  if (options.until) end = point.offset;
+  if (options.is_before_flush) end = point.offset + 1;
+  return log.users_before(reader.catalog.bases[point.base].history, end)
+      .value_or(base.manifest().users);
+}
+
 }  // namespace
 
 Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rng, Clock& clock) {
@@ -67,7 +83,9 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
       return Error{Errc::unsupported, what + "\n`restore --partial` restores the rest"};
     reader.print("THE RESTORE MAY LACK WRITES: " + what);
   }
-  Manifest manifest{.users = archive->manifest().users, .settings = archive->manifest().settings};
+  const Result<std::vector<std::string>> users = users_at(reader, *point, options, *archive);
+  if (!users) return users.error();
+  Manifest manifest{.users = *users, .settings = archive->manifest().settings};
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
   manifest.catalog = store::stored_catalog(*store, false).bytes;
   for (const DbIndex db : store->created()) {
@@ -82,6 +100,7 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
 
 Status check(Reader& reader) {
   if (Status opened = reader.open(); !opened) return opened;
+  if (Status users = UsersLog().load(reader.catalog); !users) return users;
   const std::vector<Base>& bases = reader.catalog.bases;
   for (size_t first = 0, base = 0; base < bases.size(); ++base) {
     const Result<Archive> archive = reader.open_base(base);

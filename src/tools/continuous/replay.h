@@ -9,7 +9,7 @@
 namespace quoris::tools::continuous {
 
 struct Replayed {
-  Manifest manifest;  // users and settings are the base's
+  Manifest manifest;  // the settings are the base's
   KeySource keys;
 };
 

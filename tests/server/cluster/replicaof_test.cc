@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "resp/link_frames.h"
 #include "store/link_marker.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
@@ -740,6 +741,30 @@ TEST_CASE("cluster replicaof: the next holder knows that data is missing", "[rep
   members.copy(dump({{"n", "2"}}));
   members.run(300);
   CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+}
+
+TEST_CASE("replicaof: a deleted user is gone before a later write arrives", "[server]") {
+  fails_with("users: the stream overtakes them");
+  FollowingMembers members(1, "+QUORIS-FRAMED");
+  members.copy(dump({}));
+  members.say(resp::users_frame({.names = {"ann"}, .lines = {"user ann on"}}));
+  members.run(500);
+  const auto knows_ann = [&members](size_t node) {
+    return members.machine(node).node().exec().rights().find("ann") != nullptr;
+  };
+  for (const size_t node : {0, 1, 2}) REQUIRE(knows_ann(node));
+  const std::string write = TestClient::request_of({"SET", "secret", "1"});
+  std::string frames = resp::users_frame({.names = {"default"}});
+  frames += resp::stream_frame_header(write.size()) + write;
+  StreamHandler& link = *members.sources[members.holder].handler;
+  link.on_read(frames.copy(link.read_buffer().data(), frames.size()));
+  const auto has_write = [&members] {
+    return members.machine(members.holder).node().modules().replicaof.status().read_offset >
+           kFirstOffset;
+  };
+  CHECK_FALSE(has_write());
+  REQUIRE(members.run_until(has_write));
+  for (const size_t node : {0, 1, 2}) CHECK_FALSE(knows_ann(node));
 }
 
 }  // namespace quoris::server::replica_test

@@ -7,6 +7,7 @@
 
 #include "access/user_lines.h"
 #include "command/errors.h"
+#include "resp/link_frames.h"
 #include "server/connection/connections.h"
 #include "server/connection/session.h"
 #include "server/exec/client_list.h"
@@ -295,6 +296,19 @@ std::vector<std::string> Rights::lines() const {
   lines.reserve(users_.size());
   for (const auto& [name, user] : users_) lines.push_back(access::line_of(*user));
   return lines;
+}
+
+resp::SourceUsers Rights::for_follower(const User* bound_by) const {
+  resp::SourceUsers users{.carried = carried_};
+  for (const auto& [name, user] : users_) users.names.push_back(name);
+  if (may_run(bound_by, std::to_array<std::string_view>({"ACL", "LIST"}))) users.lines = lines();
+  return users;
+}
+
+void Rights::set_carried(std::string_view tags) {
+  if (carried_ == tags) return;
+  carried_ = tags;
+  ++version_;
 }
 
 void Rights::put(User user, const Session* requester) {

@@ -22,6 +22,10 @@
 #include "command/table.h"
 #include "server/exec/rights/rate_limits.h"
 
+namespace quoris::resp {
+struct SourceUsers;
+}
+
 namespace quoris::server {
 
 enum class StrictOrder : uint8_t;
@@ -106,7 +110,15 @@ class Rights {
   // All users as ACL LIST shows them.
   [[nodiscard]] std::vector<std::string> lines() const;
 
-  // Grows with each change of a user.
+  // Returns the users for a follower that is bound by these rules.
+  [[nodiscard]] resp::SourceUsers for_follower(const access::User* bound_by) const;
+
+  // The tags of the users that came from a source (config/carried_users.h).
+  [[nodiscard]] const std::string& carried() const { return carried_; }
+
+  void set_carried(std::string_view tags);
+
+  // Grows with each change of a user, or of those tags.
   [[nodiscard]] uint64_t version() const { return version_; }
 
   // Null: there is none.
@@ -157,6 +169,7 @@ class Rights {
   access::User* default_;  // one of them
   access::User nobody_;
   std::string password_;  // `requirepass`, as it was taken over last
+  std::string carried_;
   uint64_t version_ = 0;
   access::DenialLog log_;
   RateLimits rates_;

@@ -1,0 +1,87 @@
+"""The source's users reach a standby, but no other follower."""
+
+import unittest
+
+from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
+from support.harness import wait_until
+
+LINK = ("link", "on", ">link", "+psync", "+replconf", "+ping", "+info")
+LOGIN = ("--masteruser", "link", "--masterauth", "link")
+
+
+def users(node):
+    return b" ".join(call(node, "ACL", "USERS")).decode()
+
+
+def accepts(node, *login):
+    with node.client() as client:
+        return not client.ask("AUTH", *login).is_error
+
+
+class Standalone(FollowingTest):
+    def test_users_arrive_before_later_writes_and_the_standby_keeps_its_own(self):
+        [source, *_], standby = self.site(), self.site(*LOGIN)
+        call(source, "ACL", "SETUSER", *LINK, "+acl|list")
+        call(source, "ACL", "SETUSER", "default", "-debug")
+        for name in ("app", "former"):
+            call(source, "ACL", "SETUSER", name, "on", ">old")
+        for name in ("link", "own", "app"):
+            call(standby[0], "ACL", "SETUSER", name, "on", ">here")
+        follow(standby[0], source)
+        catch_up(standby[-1], source)
+        self.assertEqual(users(standby[-1]), "app default former link own")
+        call(source, "ACL", "DELUSER", "former")
+        call(source, "ACL", "SETUSER", "app", "resetpass", ">new")
+        catch_up(standby[-1], source)
+        for node in standby:
+            self.assertEqual(users(node), "app default link own")
+            self.assertEqual([accepts(node, "app", word) for word in ("here", "old", "new")],
+                             [False, False, True])
+            self.assertTrue(accepts(node, "link", "here"))
+            self.assertNotIn(b"-debug", b"".join(call(node, "ACL", "LIST")))
+
+
+class InClusters(Standalone):
+    NODES = 3
+
+
+class WhoGetsWhat(FollowingTest):
+    def test_a_link_without_acl_list_gets_deletions_also_after_a_restart(self):
+        [source], [standby] = self.site(), self.site(*LOGIN, "--appendonly", "yes")
+        call(source, "ACL", "SETUSER", *LINK)
+        for node, names in ((source, ("both", "kept", "new")), (standby, ("both", "kept", "own"))):
+            for name in names:
+                call(node, "ACL", "SETUSER", name, "on", f">{node is source}")
+        follow(standby, source)
+        catch_up(standby, source)
+        standby.kill()
+        call(source, "ACL", "DELUSER", "both")
+        standby.start()
+        catch_up(standby, source)
+        self.assertEqual(users(standby), "default kept own")
+        self.assertTrue(accepts(standby, "kept", "False"))
+
+    def test_a_former_source_learns_of_a_deletion_after_the_promotion(self):
+        [first], [second] = self.site(), self.site()
+        call(first, "ACL", "SETUSER", "former", "on", ">old")
+        follow(second, first)
+        catch_up(second, first)
+        call(second, "REPLICAOF", "NO", "ONE")
+        call(second, "ACL", "DELUSER", "former")
+        follow(first, second)
+        wait_until(lambda: users(first) == "default", "the user is deleted", PATIENCE_S)
+
+    def test_the_stream_of_another_follower_has_no_users(self):
+        [source] = self.site()
+        call(source, "ACL", "SETUSER", "former", "on", ">old")
+        follower = self.raw_follower(source)
+        follower.psync()
+        self.assertNotIn(b"former", follower.snapshot())
+        call(source, "ACL", "DELUSER", "former")
+        call(source, "ACL", "SETUSER", "app", "on", ">new")
+        call(source, "SET", "key", "1")
+        self.assertEqual(follower.next_write(), [b"SET", b"key", b"1"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,59 @@
+#include "resp/link_frames.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/field_codec.h"
+
+namespace quoris::resp {
+namespace {
+
+constexpr char kStreamFrame = 'S';
+constexpr char kUsersFrame = 'U';
+constexpr size_t kFrameHeaderBytes = 5;
+
+std::string frame_header(char kind, size_t bytes) {
+  std::string header(kFrameHeaderBytes, kind);
+  for (size_t i = 1; i < kFrameHeaderBytes; ++i, bytes >>= 8) header[i] = static_cast<char>(bytes);
+  return header;
+}
+
+std::string_view take_front(std::string_view& input, size_t bytes_max) {
+  const std::string_view front = input.substr(0, bytes_max);
+  input.remove_prefix(front.size());
+  return front;
+}
+
+}  // namespace
+
+std::string stream_frame_header(size_t bytes) { return frame_header(kStreamFrame, bytes); }
+
+std::string users_frame(const SourceUsers& users) {
+  const std::string payload = encode_fields(users);
+  return frame_header(kUsersFrame, payload.size()) + payload;
+}
+
+Result<LinkFrameReader::Part> LinkFrameReader::take(std::string_view& input) {
+  const auto damaged = [] { return Error{Errc::corrupt, "its replication stream is damaged"}; };
+  if (header_.size() < kFrameHeaderBytes) {
+    header_ += take_front(input, kFrameHeaderBytes - header_.size());
+    if (header_.size() < kFrameHeaderBytes) return Part{};
+    for (size_t i = kFrameHeaderBytes - 1; i > 0; --i) {
+      left_ = left_ << 8 | static_cast<uint8_t>(header_[i]);
+    }
+    if (header_[0] != kStreamFrame && (header_[0] != kUsersFrame || left_ > kUsersBytesMax))
+      return damaged();
+  }
+  const bool is_stream = header_[0] == kStreamFrame;
+  const std::string_view payload = take_front(input, left_);
+  left_ -= payload.size();
+  if (left_ == 0) header_.clear();
+  if (is_stream) return Part{.stream = payload};
+  users_ += payload;
+  if (left_ > 0) return Part{};
+  std::optional<SourceUsers> users = decode_fields<SourceUsers>(std::exchange(users_, {}));
+  if (!users) return damaged();
+  return Part{.users = std::move(users)};
+}
+
+}  // namespace quoris::resp

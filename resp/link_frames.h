@@ -1,0 +1,57 @@
+// The frames in which Quoris sends its replication stream to a standby or a continuous backup.
+//
+// They let the source's users travel in order with the stream, but outside its offsets, so no other
+// follower gets them. A frame is a kind, its payload's length as 4 bytes little-endian, and the
+// payload. Frames begin behind +CONTINUE or the snapshot. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fields.h"
+#include "base/result.h"
+
+namespace quoris::resp {
+
+// Replaces "QUORIS" in the reply to a `REPLCONF quoris` that ends with `frames 1`.
+inline constexpr std::string_view kFramedIdentity = "QUORIS-FRAMED";
+
+struct SourceUsers {
+  std::vector<std::string> names{};
+  // As in ACL LIST, if the follower may run that. Otherwise empty.
+  std::vector<std::string> lines{};
+  // The tags (access/user_edits.h) of the users that the source has got from a source of its own.
+  // They tell a former source which of its users were deleted after the promotion.
+  std::string carried{};
+
+  static constexpr FieldList<&SourceUsers::names, &SourceUsers::lines, &SourceUsers::carried>
+      kFields{};
+};
+
+[[nodiscard]] std::string stream_frame_header(size_t bytes);
+[[nodiscard]] std::string users_frame(const SourceUsers& users);
+
+class LinkFrameReader {
+ public:
+  static constexpr size_t kUsersBytesMax = size_t{256} << 20;
+
+  // At most one of the two is set.
+  struct Part {
+    std::string_view stream{};  // points into the input
+    std::optional<SourceUsers> users{};
+  };
+
+  // Takes some bytes off `input`. An error is final. REQUIRES: the input is not empty.
+  [[nodiscard]] Result<Part> take(std::string_view& input);
+
+ private:
+  std::string header_;
+  size_t left_ = 0;  // of the payload, once the header is complete
+  std::string users_;
+};
+
+}  // namespace quoris::resp

@@ -1,0 +1,46 @@
+// UsersLog: quoris.users-log, the changes of the source's users beside a backup's journal.
+//
+// Each history's entries begin with all users. The file is replaced as a whole.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/continuous/catalog.h"
+
+namespace quoris::tools::continuous {
+
+inline constexpr std::string_view kUsersLogName = "quoris.users-log";
+
+class UsersLog {
+ public:
+  // The log is empty without a file.
+  [[nodiscard]] Status load(const Catalog& catalog);
+
+  // Returns the lines of ACL LIST as they were before the journal passed `end`, or nothing if this
+  // history has no entry from that time.
+  [[nodiscard]] std::optional<std::vector<std::string>> users_before(uint64_t history,
+                                                                     uint64_t end) const;
+
+  // Records durably that these are the users at this offset. Drops the entries that no base needs.
+  [[nodiscard]] Status record(const Catalog& catalog, uint64_t history, uint64_t offset,
+                              std::span<const std::string> lines);
+
+ private:
+  struct Entry {
+    uint64_t history = 0;
+    uint64_t offset = 0;
+    std::string name{};
+    std::string line{};  // empty: the user was deleted
+  };
+
+  void prune(const Base& oldest);
+
+  std::vector<Entry> entries_;  // the oldest first
+};
+
+}  // namespace quoris::tools::continuous
