@@ -25,12 +25,13 @@ enum class Feature : uint8_t {
   stored_surplus_marks,  // a member that is marked as surplus causes no automatic split
   stored_key_groups,     // a cluster with key groups may split
   // Gates for rolling upgrades.
-  split_on_request,   // a map without `auto-split` means `no`
-  durable_default,    // a member defaults to `appendfsync always`, and reports a weaker policy
-  strict_by_default,  // `strict-order auto` takes effect, and primaries serve runs of reads
-  locked_exports,     // the sequencer begins the snapshots of an export
-  kill_by_user,       // a member closes a user's connections for another member
-  adopted_users,      // the leader applies the members' edited users
+  split_on_request,     // a map without `auto-split` means `no`
+  durable_default,      // a member defaults to `appendfsync always`, and reports a weaker policy
+  strict_by_default,    // `strict-order auto` takes effect, and primaries serve runs of reads
+  locked_exports,       // the sequencer begins the snapshots of an export
+  kill_by_user,         // a member closes a user's connections for another member
+  adopted_users,        // the leader applies the members' edited users
+  journalled_messages,  // the journal's owner takes the messages of other nodes
 };
 
 // The version of project() in CMakeLists.txt.

@@ -278,12 +278,6 @@ class Safeguards(TwoSites):
         self.assertIn("not a URL", reply)
         self.assertNotIn("hunter2", reply + ask(node, "SLOWLOG", "GET") + node.output())
 
-    def test_subscribers_at_a_standby_are_counted(self):
-        source, standby = self.node(), self.node()
-        self.link([source], [standby])
-        self.enterContext(standby.client()).call("SUBSCRIBE", "news")
-        self.assertIn("reach 1 subscriber here", ask(standby, "INFO", "conditions"))
-
     def test_roles_survive_restarts_with_the_old_configuration(self):
         first = self.node("--appendonly", "yes")
         second = self.node("--appendonly", "yes", "--replicaof", "127.0.0.1", str(first.port))

@@ -28,6 +28,7 @@
 #include "sites/journal/disk_backlog.h"
 #include "sites/journal/function_journal.h"
 #include "sites/journal/journal_client.h"
+#include "sites/journal/message_journal.h"
 #include "sites/replicaof/replicaof.h"
 #include "switchover/failover.h"
 #include "view/keyspace_figures.h"
@@ -62,6 +63,7 @@ Node::Node(const Parts& parts)
       tracer_(std::make_unique<Tracer>(runtime_, storage_, connections_)),
       journal_(std::make_unique<JournalClient>(runtime_, storage_)),
       function_journal_(std::make_unique<FunctionJournal>(storage_.journal(), exec_.functions())),
+      message_journal_(std::make_unique<MessageJournal>(runtime_, storage_, *journal_)),
       replicaof_(std::make_unique<Replicaof>(
           LinkParts{runtime_, storage_, connections_, exec_, *journal_})),
       jobs_(std::make_unique<Jobs>()),
@@ -80,6 +82,7 @@ Node::Node(const Parts& parts)
   storage_.indexing().set_session_source(
       [this] { return exec_.command_batches().running_session(); });
   modules_.followers = followers_.get();
+  exec_.pubsub().set_relay(*message_journal_);
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
     map_watch_ = std::make_unique<MapWatch>(modules_, *parts.cluster);
@@ -240,6 +243,7 @@ inline void Node::run_requests(Turn& turn) {
 // it need those mutations to be in the log.
 inline void Node::publish_effects(const Turn& turn) {
   function_journal_->update();
+  message_journal_->flush();
   followers_->send_changed_users();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
@@ -405,6 +409,7 @@ void Node::tick() {
   connections_.clients().tick();
   exec_.tracking().tick();
   journal_->tick();
+  message_journal_->tick();
   disk_backlog_->tick();
   carried_users_->tick();
   replicaof_->tick();

@@ -27,6 +27,7 @@ namespace quoris::server {
 class CarriedUsers;
 class FinalSync;
 class FunctionJournal;
+class MessageJournal;
 class StoredUsers;
 
 class Node final : public TurnHandler,
@@ -159,6 +160,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Tracer> tracer_;
   std::unique_ptr<JournalClient> journal_;
   std::unique_ptr<FunctionJournal> function_journal_;
+  std::unique_ptr<MessageJournal> message_journal_;
   std::unique_ptr<DiskBacklog> disk_backlog_;
   ClusterReplies cluster_replies_;
   std::unique_ptr<StoredUsers> stored_users_;  // null in a cluster

@@ -12,6 +12,7 @@
 #include "cluster/member/replication.h"
 #include "routing/router.h"
 #include "server/connection/connections.h"
+#include "server/exec/pubsub.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -31,7 +32,7 @@ constexpr uint32_t kChecksPerSweep = 5;
 
 }  // namespace
 
-void Isolation::check() {
+void Isolation::check(PubSub& pubsub) {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns - checked_ns_ < kIsolationCheckNs) return;
   checked_ns_ = now_ns - now_ns % kIsolationCheckNs;
@@ -39,8 +40,10 @@ void Isolation::check() {
   const bool hears_majority = cluster.has_lease() || cluster.is_held_back();
   checks_without_lease_ =
       hears_majority ? 0 : std::min(checks_without_lease_ + 1, checks_until_isolated());
-  if (replication_.take_message_loss() &&
-      runtime_.values().pubsub_disconnect_on_loss != DisconnectOnLoss::no) {
+  const bool has_loss = replication_.take_message_loss();
+  // A failed node may have had messages for the journal.
+  if (has_loss) pubsub.relay_loss();
+  if (has_loss && runtime_.values().pubsub_disconnect_on_loss != DisconnectOnLoss::no) {
     QUORIS_REACHED("server: subscribers may have missed messages");
     disconnect_subscribers("a failed node or link may have lost its messages");
   }

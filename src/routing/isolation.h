@@ -26,6 +26,7 @@ class Replication;
 namespace quoris::server {
 
 class Connections;
+class PubSub;
 class Router;
 class Runtime;
 class Session;
@@ -38,7 +39,7 @@ class Isolation {
       : runtime_(runtime), connections_(connections), replication_(replication), router_(router) {}
 
   // Fails waiting clients if the node is isolated. Call it in every turn, outside any command.
-  void check();
+  void check(PubSub& pubsub);
 
   // True if the node is cut off or declared down, and has had no lease for longer than an election.
   [[nodiscard]] bool is_isolated() const;

@@ -105,7 +105,7 @@ void SharedData::receive(ClusterObserver& observer) {
   notifier_.receive(observer);
   exec_.waiting().serve();
   observer.refresh();
-  isolation_.check();
+  isolation_.check(exec_.pubsub());
   router_.driver().begin_turn();
   router_.reader().wake_sessions();
   backpressure_.begin_commands();

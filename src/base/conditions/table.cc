@@ -476,12 +476,6 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "Redis Sentinel monitors the source but has not logged in here, so this site would "
               "miss its failover",
      .remedy = "Let the Sentinels reach every node, with the login that they use for Redis."},
-    {.id = Condition::standby_has_subscribers,
-     .name = "standby-has-subscribers",
-     .severity = Severity::notice,
-     .scope = ConditionScope::node,
-     .cause = "subscribers at this standby get no messages from its source",
-     .remedy = "Point them at the source, and run `CLIENT KILL TYPE pubsub` here."},
     {.id = Condition::follower_silent,
      .name = "follower-silent",
      .severity = Severity::notice,

@@ -90,7 +90,6 @@ enum class Condition : uint8_t {
   standby_lagging,
   source_data_skipped,
   sentinel_locked_out,
-  standby_has_subscribers,
   follower_silent,
   follower_lagging,
   backup_refused,

@@ -150,20 +150,6 @@ void find_certificates(MonitoringParts& node, RaisedConditions& found) {
   }
 }
 
-// The stream of Redis carries messages, but that of Quoris does not.
-void find_deaf_subscribers(MonitoringParts& node, RaisedConditions& found) {
-  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
-  if (!source || !source->is_guarded) return;
-  size_t count = 0;
-  for (const Session* session : node.connections.clients().all()) {
-    if (session->is_subscribed()) ++count;
-  }
-  if (count == 0) return;
-  found.raise(Condition::standby_has_subscribers,
-              fmt::format("messages published at the source don't reach {} here",
-                          counted(count, "subscriber")));
-}
-
 void find_follower_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
 }
@@ -179,7 +165,6 @@ void find_source_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.runtime.gate().has(GateReason::never_synced))
     found.raise(Condition::standby_never_synced);
   if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
-  find_deaf_subscribers(node, found);
   if (!node.replicaof.knows_status()) return;
   const SourceStatus link = node.replicaof.status();
   const auto raise_with_problem = [&](Condition condition) {

@@ -63,6 +63,8 @@ bool MessageGate::hold(DbIndex db, const Caller* caller, PubSub::Message& messag
 }
 
 bool MessageGate::may_have_subscriber(const PubSub::Message& message) const {
+  if (storage_.outbox().text() != nullptr && !PubSub::is_event_channel(message.channel))
+    return true;  // at a follower
   const member::Member& cluster = *runtime_.cluster();
   const member::MessageAudience::Channel channel{
       .name = message.channel, .is_shard = message.kind == PubSub::Kind::shard_channel};

@@ -134,7 +134,9 @@ size_t PubSub::route(std::optional<DbIndex> db, Kind kind, std::string_view chan
                      std::string_view message) {
   if (is_holding_ && !is_muted_) enqueue(kind, channel, message);
   if (is_holding_ || is_muted_) return receivers(kind, channel);
-  if (runtime_.replication() != nullptr && !send_to_cluster(db, kind, channel, message)) {
+  if (runtime_.replication() == nullptr) {
+    relay(kind, channel, message);
+  } else if (!send_to_cluster(db, kind, channel, message)) {
     return receivers(kind, channel);
   }
   return kind == Kind::shard_channel ? deliver_to_shard(channel, message)
@@ -163,7 +165,25 @@ bool PubSub::send_to_cluster(std::optional<DbIndex> db, Kind kind, std::string_v
       return false;
     }
   }
+  relay(kind, channel, message);
   return replication.publish(view);
+}
+
+void PubSub::relay(Kind kind, std::string_view channel, std::string_view message) {
+  if (relay_ != nullptr && !is_event_channel(channel)) relay_->on_message(kind, channel, message);
+}
+
+void PubSub::relay_loss() {
+  if (relay_ != nullptr) relay_->on_loss();
+}
+
+void PubSub::note_source_loss() {
+  if (runtime_.replication() != nullptr) return runtime_.replication()->note_abandoned_messages();
+  if (runtime_.values().pubsub_disconnect_on_loss == DisconnectOnLoss::no) return;
+  for (Session* session : connections_.clients().all()) {
+    if (!session->is_subscribed() || session->closing() || session->is_dismissed) continue;
+    if (session->consistency.read != Level::any) connections_.clients().dismiss(*session);
+  }
 }
 
 bool PubSub::admit(Session& session, Kind kind, std::string_view channel,
@@ -183,6 +203,7 @@ bool PubSub::admit(Session& session, Kind kind, std::string_view channel,
 }
 
 void PubSub::note_lost(std::string_view channel) {
+  if (!is_event_channel(channel)) relay_loss();
   runtime_.replication()->announce_lost_message(channel);
   disconnect_subscribers(channel);
 }

@@ -101,6 +101,23 @@ class PubSub final : private MemoryHolders {
 
   void set_gate(Gate& gate) { gate_ = &gate; }
 
+  // Takes the messages that leave this node to the site's followers. They raise keyspace events
+  // themselves, and get none.
+  class Relay {
+   public:
+    virtual ~Relay() = default;
+    virtual void on_message(Kind kind, std::string_view channel, std::string_view message) = 0;
+    virtual void on_loss() = 0;
+  };
+
+  void set_relay(Relay& relay) { relay_ = &relay; }
+
+  // The followers may have missed messages.
+  void relay_loss();
+
+  // This standby may have missed messages of its source: see `pubsub-disconnect-on-loss`.
+  void note_source_loss();
+
   // Between these two calls, messages belong to the request that `caller` runs at a primary.
   void begin_request(const Caller& caller) { request_ = {.caller = &caller}; }
 
@@ -108,6 +125,10 @@ class PubSub final : private MemoryHolders {
     const Request request = std::exchange(request_, {});
     if (request.is_gated) [[unlikely]]
       gate_->end_request(request.caller->db, request.has_own_message && !has_written);
+  }
+
+  [[nodiscard]] static bool is_event_channel(std::string_view channel) {
+    return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
   }
 
   // Publishes a keyspace event about a key in `db`.
@@ -171,6 +192,7 @@ class PubSub final : private MemoryHolders {
                                      std::string_view message);
   template <class Visit>
   void for_each_receiver(Kind kind, std::string_view channel, const Visit& visit) const;
+  void relay(Kind kind, std::string_view channel, std::string_view message);
   void enqueue(Kind kind, std::string_view channel, std::string_view message);
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 
@@ -179,6 +201,7 @@ class PubSub final : private MemoryHolders {
   std::array<Channels, 3> channels_;
   std::function<void(Kind, std::string_view)> listener_;
   Gate* gate_ = nullptr;
+  Relay* relay_ = nullptr;
   Request request_;
   bool is_muted_ = false;
   bool is_holding_ = false;

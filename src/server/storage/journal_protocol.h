@@ -43,6 +43,8 @@ struct JournalRequest {
     note_missing = 9,
     // Records that the follower at address `bytes` has loaded a snapshot at `id` and `offset`.
     note_full_sync = 10,
+    // Journals `bytes`, which are whole commands that need no database.
+    insert = 11,
   };
 
   Action action = Action::status;

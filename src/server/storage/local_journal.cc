@@ -202,6 +202,10 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& a
       return JournalOutcome::done;
     case Action::note_full_sync:
       return note_full_sync(request);
+    case Action::insert:
+      if (!may_insert()) break;
+      insert(request.bytes);
+      return JournalOutcome::done;
     case Action::follow:
       return follow(request);
     case Action::append:

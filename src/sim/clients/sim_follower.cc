@@ -174,7 +174,8 @@ void SimFollower::run(const std::vector<std::string>& words) {
   if (name == "EVAL" && words.size() > 3 && words[3].starts_with("FT.")) return;
   if (name == "SELECT") {
     db_ = static_cast<DbIndex>(parse_uint64(words.back()).value_or(0));
-  } else if (name != "PING" && name != "FUNCTION" && name != "REPLCONF" && name != "PUBLISH") {
+  } else if (name != "PING" && name != "FUNCTION" && name != "REPLCONF" &&
+             !name.ends_with("PUBLISH")) {
     const resp::Value reply = data_->run(words, db_);
     if (reply.kind != resp::Value::Kind::error) return;
     problems_.push_back(

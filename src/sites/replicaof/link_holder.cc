@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
 #include "server/storage/storage.h"
 #include "sites/journal/journal_client.h"
@@ -322,6 +323,7 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileReader& s
                         left_out_.counts()));
   if (left_out_.total() == left_out_before_) memory_.missing_data = link_->missing_at_source();
   runtime_.set_copying_source(false);
+  lost_messages_at_ = place.offset;
   unmark_loaded_node(runtime_, parts_.storage);
   // Without a journal, a standalone node can't resume on this data after a restart either.
   if (link_->peer().is_quoris && left_out_.total() > left_out_before_) {
@@ -371,6 +373,7 @@ void LinkHolder::take_piece(StreamPiece&& piece) {
   if (piece.time_ms != 0) pings_.emplace_back(end, piece.time_ms);
   if (piece.has_sentinel_hello) memory_.sentinel_hello_ns = now_ns();
   if (piece.asks_for_ack) asked_at_ = end;
+  if (piece.has_lost_messages) lost_messages_at_ = end;
   stream_.add(std::move(piece));
   replayer_->play();
   note_applied();
@@ -384,6 +387,11 @@ void LinkHolder::note_applied() {
   const uint64_t applied = replayer_->offset();
   for (; !pings_.empty() && pings_.front().first <= applied; pings_.pop_front()) {
     memory_.source_time_ms = pings_.front().second;
+  }
+  // Subscribers then reread the data, which must have the writes that the messages told of.
+  if (lost_messages_at_ && *lost_messages_at_ <= applied && !replayer_->is_incomplete()) {
+    lost_messages_at_.reset();
+    parts_.exec.pubsub().note_source_loss();
   }
   if (!is_streaming() || applied <= acknowledged_) return;
   if (!asked_at_ || applied < *asked_at_) return ack_timer_.set(kUnaskedAckDelayUs);

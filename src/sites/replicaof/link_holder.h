@@ -175,6 +175,7 @@ class LinkHolder final : private SourceLink::Taker {
   bool has_older_json_ = false;
   uint64_t acknowledged_ = 0;
   std::optional<uint64_t> asked_at_;                // the source waits for the ACK of this offset
+  std::optional<uint64_t> lost_messages_at_;        // the last such offset that is not applied yet
   std::deque<std::pair<uint64_t, int64_t>> pings_;  // offsets and times that are not applied yet
 
   LeftOut left_out_;

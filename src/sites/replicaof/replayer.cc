@@ -9,6 +9,8 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/key_groups.h"
+#include "command/args.h"
+#include "server/exec/exec.h"
 #include "server/storage/storage.h"
 #include "store/type_info.h"
 
@@ -18,6 +20,12 @@ namespace {
 
 // Bounds what the journal must keep for the next holder. Less: more requests to all partitions.
 constexpr uint64_t kBytesPerCheckpoint = uint64_t{4} << 20;
+
+constexpr size_t kHeldMessageBytesMax = size_t{4} << 20;
+
+size_t held_bytes(const PubSub::Message& message) {
+  return sizeof(message) + message.channel.size() + message.text.size();
+}
 
 // Returns true if only the few commands that arrived with a large one keep its buffer allocated.
 bool pins_large_buffer(const resp::RequestReader& reader) {
@@ -138,6 +146,8 @@ void Replayer::add_checkpoint() {
 
 void Replayer::end_stream() {
   is_streaming_ = false;
+  messages_.clear();
+  message_bytes_ = 0;
   local_.reset();
   reader_.reset();
 }
@@ -181,6 +191,8 @@ void Replayer::begin_stream(const LinkCheckpoint& start) {
 
 void Replayer::play() {
   while (reader_ && !is_halted_ && (applier_.has_room() || pins_large_buffer(*reader_))) {
+    release_messages();
+    if (message_bytes_ > kHeldMessageBytesMax) break;
     if (!reader_->commands().empty()) {
       play_command();
       continue;
@@ -191,11 +203,40 @@ void Replayer::play() {
     if (bytes.empty()) break;
     reader_->feed(bytes, kNoRequestLimits);
   }
+  release_messages();
   applier_.flush();
+}
+
+bool Replayer::hold_message(CommandFeed::Words words) {
+  const bool is_sharded = command::is(words.front(), "SPUBLISH");
+  if (words.size() != 3 || (!is_sharded && !command::is(words.front(), "PUBLISH")) ||
+      feed_.is_within_transaction() ||
+      QUORIS_PLANTED("messages: one overtakes its write at a standby")) {
+    return false;
+  }
+  messages_.push_back(
+      {.offset = played_,
+       .message = {.kind = is_sharded ? PubSub::Kind::shard_channel : PubSub::Kind::channel,
+                   .channel = std::string(words[1]),
+                   .text = std::string(words[2])}});
+  message_bytes_ += held_bytes(messages_.back().message);
+  reader_->drop(1);
+  played_ = stream_.taken() - reader_->buffered();
+  applier_.note_offset(played_);
+  return true;
+}
+
+void Replayer::release_messages() {
+  for (; !messages_.empty() && messages_.front().offset <= applier_.offset();
+       messages_.pop_front()) {
+    message_bytes_ -= held_bytes(messages_.front().message);
+    parts_.exec.pubsub().publish(messages_.front().message);
+  }
 }
 
 void Replayer::play_command() {
   const CommandFeed::Words words = reader_->arguments(reader_->commands().front());
+  if (hold_message(words)) return;
   const bool is_new = position_at(played_) >= replayed_until_ ||
                       QUORIS_PLANTED("server: replayed writes of the source are batched");
   const bool is_gathered = sequencer_ && is_new && feed_.is_plain(words) &&

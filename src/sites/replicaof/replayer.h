@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "resp/request_reader.h"
+#include "server/exec/pubsub.h"
 #include "sites/replicaof/applier.h"
 #include "sites/replicaof/command_feed.h"
 #include "sites/replicaof/link_sequencer.h"
@@ -102,7 +104,15 @@ class Replayer {
   void run_turn() { local_->run(applier_.session()); }
 
  private:
+  // A message outside MULTI, which waits in a cluster until the writes before it are applied.
+  struct HeldMessage {
+    uint64_t offset = 0;
+    PubSub::Message message;
+  };
+
   void play_command();
+  [[nodiscard]] bool hold_message(CommandFeed::Words words);
+  void release_messages();
   void add_probe(const LinkMarker& marker);
   [[nodiscard]] LinkPosition position_at(uint64_t offset) const;
 
@@ -114,6 +124,8 @@ class Replayer {
   CommandFeed feed_;
   std::unique_ptr<LocalApplier> local_;
   std::unique_ptr<resp::RequestReader> reader_;
+  std::deque<HeldMessage> messages_;
+  size_t message_bytes_ = 0;
   bool is_streaming_ = false;
   bool is_halted_ = false;
   uint64_t played_ = 0;          // the end of the last whole command or transaction that was sent

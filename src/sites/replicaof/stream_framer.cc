@@ -40,7 +40,9 @@ inline void StreamFramer::read_name(std::string_view word) {
 void StreamFramer::read_argument(std::string_view word) {
   if (name_ == Name::publish && word == "__sentinel__:hello") piece_.has_sentinel_hello = true;
   if (name_ == Name::select) selected_ = parse_uint64(word).value_or(UINT64_MAX);
-  if (name_ == Name::ping) piece_.time_ms = std::max<int64_t>(parse_int64(word).value_or(0), 0);
+  if (name_ == Name::ping && word == "0") piece_.has_lost_messages = true;
+  if (name_ == Name::ping && word != "0")
+    piece_.time_ms = std::max<int64_t>(parse_int64(word).value_or(0), 0);
   if (name_ == Name::replconf && !command::is(word, "GETACK")) name_ = Name::other;
 }
 

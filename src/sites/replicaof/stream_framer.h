@@ -23,6 +23,7 @@ struct StreamPiece {
   std::optional<uint64_t> database{};  // of its last SELECT
   int64_t time_ms = 0;                 // of its last PING that has a time; else 0
   bool asks_for_ack = false;
+  bool has_lost_messages = false;  // it has `PING 0` (journal/message_journal.h)
   bool has_sentinel_hello = false;
 };
 

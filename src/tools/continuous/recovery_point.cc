@@ -76,7 +76,8 @@ class JournalSurvey {
       if (is(words[0], "SELECT")) database_ = parse_uint64(words.back()).value_or(0);
       if (std::string what = flushed_by(words[0], words.back()); !what.empty())
         flushed = std::move(what);
-      if (!is(words[0], "PING")) continue;
+      // `PING 0` tells of lost messages.
+      if (!is(words[0], "PING") || words.back() == "0") continue;
       const std::optional<int64_t> time_ms = parse_int64(words.back());
       (time_ms ? has_timed_ping_ : has_plain_ping_) = true;
       if (!time_ms) continue;

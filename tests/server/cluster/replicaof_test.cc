@@ -8,7 +8,7 @@
 #include "resp/link_frames.h"
 #include "store/link_marker.h"
 #include "tests/fails_with.h"
-#include "tests/server/cluster/three_members.h"
+#include "tests/server/cluster/inline_client.h"
 #include "tests/server/replica_source.h"
 
 namespace quoris::server::replica_test {
@@ -765,6 +765,20 @@ TEST_CASE("replicaof: a deleted user is gone before a later write arrives", "[se
   CHECK_FALSE(has_write());
   REQUIRE(members.run_until(has_write));
   for (const size_t node : {0, 1, 2}) CHECK_FALSE(knows_ann(node));
+}
+
+TEST_CASE("replicaof: a message follows the write before it", "[server]") {
+  fails_with("messages: one overtakes its write at a standby");
+  FollowingMembers members(1);
+  members.copy(dump({}));
+  members.run(500);
+  InlineClient subscriber(members, members.holder);
+  subscriber.ask("SUBSCRIBE news", 1'500);
+  members.write_all(TestClient::request_of({"SET", "k", "v"}) +
+                    TestClient::request_of({"PUBLISH", "news", "k"}));
+  const Replicaof& link = members.machine(members.holder).node().modules().replicaof;
+  REQUIRE(members.run_until([&] { return !subscriber.received().empty(); }));
+  CHECK(link.status().applied_offset == kFirstOffset + members.stream.size());
 }
 
 }  // namespace quoris::server::replica_test
