@@ -27,7 +27,7 @@ Result<access::User, std::string> user_of_carried_line(std::string_view line) {
 // Changed users go before new ones, so that a revoked password is not what is left out.
 void drop_excess(const StandbyUsers& standby, CarriedEdit& change) {
   std::vector<std::string> wanted = std::exchange(change.edit.lines, {});
-  std::ranges::stable_partition(wanted, [&standby](const std::string& line) {
+  std::stable_partition(wanted.begin(), wanted.end(), [&standby](const std::string& line) {
     return access::find_user_line(standby.lines, access::name_in_user_line(line)) != nullptr;
   });
   std::vector<std::string> lines =

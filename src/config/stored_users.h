@@ -55,8 +55,8 @@ class StoredUsers {
   bool is_outdated_ = false;  // the file lacks a change
 };
 
-// Returns the users that a start with these settings puts in force, or nothing if the data directory
-// has none. They include the default user unless it is as `requirepass` says.
+// Returns the users that a start with these settings puts in force, or nothing if the data
+// directory has none. They include the default user unless it is as `requirepass` says.
 [[nodiscard]] Result<std::optional<std::vector<std::string>>> stored_users_at_start(
     Disk& disk, const SettingValues& values);
 
@@ -67,8 +67,8 @@ struct UserChanges {
 };
 
 // Returns which users a start with these settings would remove or change, and changes nothing.
-// `map` is a member's last cluster map, or null for a standalone node. A member's changes happen once
-// all members have these settings. REQUIRES: load_users() has read the settings' users.
+// `map` is a member's last cluster map, or null for a standalone node. A member's changes happen
+// once all members have these settings. REQUIRES: load_users() has read the settings' users.
 [[nodiscard]] Result<UserChanges> users_changed_by_start(Disk& disk, const SettingValues& values,
                                                          const topology::ClusterMap* map);
 

@@ -1,6 +1,6 @@
 // The adoption of the members' `user` lines or ACL file. The map records which names and lines were
-// adopted last, so only the users whose lines were edited change. `own_users` are the ACL lines that
-// this node was started with. Pure.
+// adopted last, so only the users whose lines were edited change. `own_users` are the ACL lines
+// that this node was started with. Pure.
 #pragma once
 
 #include <span>

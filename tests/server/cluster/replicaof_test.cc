@@ -1,5 +1,7 @@
 // REPLICAOF in a cluster: the fence, the takeover of the link, and what readers see. The test plays
 // the source.
+#include "sites/replicaof/replicaof.h"
+
 #include <array>
 #include <catch2/catch.hpp>
 #include <string>
@@ -754,10 +756,8 @@ TEST_CASE("replicaof: a deleted user is gone before a later write arrives", "[se
   };
   for (const size_t node : {0, 1, 2}) REQUIRE(knows_ann(node));
   const std::string write = TestClient::request_of({"SET", "secret", "1"});
-  std::string frames = resp::users_frame({.names = {"default"}});
-  frames += resp::stream_frame_header(write.size()) + write;
-  StreamHandler& link = *members.sources[members.holder].handler;
-  link.on_read(frames.copy(link.read_buffer().data(), frames.size()));
+  members.say(resp::users_frame({.names = {"default"}}) + resp::stream_frame_header(write.size()) +
+              write);
   const auto has_write = [&members] {
     return members.machine(members.holder).node().modules().replicaof.status().read_offset >
            kFirstOffset;
