@@ -39,6 +39,7 @@
 #include "program/server.h"
 #include "program/standalone_files.h"
 #include "program/tls_defaults.h"
+#include "program/users_check.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"
@@ -188,7 +189,7 @@ Status check_encryption(const server::Settings& settings) {
 }
 
 // Compares the settings with the data directory, in which a node may be running.
-Status check_directory(const server::Settings& settings) {
+Status check_directory(server::Settings& settings) {
   const auto loop = net::EventLoop::open();
   if (!loop) return loop.error();
   net::UvDisk disk(**loop);
@@ -196,7 +197,8 @@ Status check_directory(const server::Settings& settings) {
   if (Status files = program::check_redis_files(disk, settings); !files) return files;
   const bool has_directory =
       net::exists(values.data_dir) && !program::sets_standalone_aside(disk, values);
-  return program::ClusterEdge::check(disk, settings, has_directory);
+  const Status fit = program::ClusterEdge::check(disk, settings, has_directory);
+  return fit && has_directory ? program::check_users(disk, settings) : fit;
 }
 
 Status check_config(const CommandLine& line, server::Settings& settings) {

@@ -1,5 +1,6 @@
 """A standalone node keeps its users, and a start applies only edits of the configured ones."""
 
+import subprocess
 import unittest
 from pathlib import Path
 
@@ -77,6 +78,14 @@ class StoredUsers(unittest.TestCase):
                   "ACL DELUSER shop", "ACL SETUSER default resetpass >b")
         self.restart()
         self.assertEqual(self.logins("shop:a", "default:a", "default:b"), ["default:b"])
+
+    def test_check_config_names_the_users_that_a_start_would_change(self):
+        self.start("user old on >a\nuser app on >a\n")
+        self.call("ACL SETUSER commanded")
+        self.config.write_text(ADMIN + "user app on >b\nuser new on >a\n")
+        said = subprocess.run([QUORIS, "check-config", self.config, "--dir", self.server.folder],
+                              capture_output=True, check=True, env=self.server.environment).stderr
+        self.assertIn(b"will delete old and change app\n", said)
 
     def test_a_damaged_file_stops_the_start(self):
         self.start("")

@@ -409,6 +409,25 @@ class Unsplit(AnyLayout, MovingTest, Ends):
         node.begin()
         self.wait_in_service(cluster, node)
 
+    def test_check_config_stops_an_upgrade_that_would_delete_a_user(self):
+        cluster = self.cluster(0, "--user", "kept on >a", "--user", "former on >a")
+        [node] = start_release(cluster, self.older, 1).nodes
+
+        def check():
+            return subprocess.run([QUORIS, "check-config", "--data-dir", node.data, "--user",
+                                   "kept on >a"], capture_output=True, env=node.environment)
+
+        self.assertEqual(node.terminate(), 0)
+        node.arguments = ["--user", "kept on >a"]
+        node.begin()
+        self.wait_in_service(cluster, node)
+        refused = check()
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn(b"and so delete former.", refused.stderr)
+        self.restart_as(cluster, node, QUORIS)
+        cluster.wait(lambda: node.ask("ACL", "USERS") == ["default", "kept"], "it is gone", JOIN_S)
+        self.assertEqual(check().returncode, 0)
+
     def test_a_setting_reaches_the_other_release(self):
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes

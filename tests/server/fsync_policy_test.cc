@@ -100,9 +100,9 @@ TEST_CASE("fsync policy: every member shows the notice until all run `always`") 
   ThreeMembers members;
   const auto shows = [&] { return verdict_at(members.machine(0)).has(Condition::not_durable); };
   CHECK_FALSE(shows());
-  REQUIRE(members.ask(2, {"CONFIG", "SET", "appendfsync", "everysec"}) == kOk);
+  REQUIRE(members.ask(2, {"CLUSTER", "CONFIG", "LOCAL", "appendfsync", "everysec"}) == kOk);
   CHECK(members.run_until(shows));
-  REQUIRE(members.ask(2, {"CONFIG", "SET", "appendfsync", "always"}) == kOk);
+  REQUIRE(members.ask(2, {"CLUSTER", "CONFIG", "LOCAL", "appendfsync", "always"}) == kOk);
   REQUIRE(members.run_until([&] { return !shows(); }));
 
   // A member of the previous release defaults to `everysec`, and reports nothing.

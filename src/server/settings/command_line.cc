@@ -494,7 +494,8 @@ std::string check_config_help_text() {
       "{}\n\n"
       "Validates the settings from the file, the flags and the environment, and compares them\n"
       "with the data directory, without starting a server or changing a file. Prints those that\n"
-      "differ from the defaults. Exit status: 0 the settings are valid, 1 startup would fail.\n",
+      "differ from the defaults. Exit status: 0 the settings are valid, 1 startup would fail,\n"
+      "or an upgrade would delete or change a user.\n",
       kCheckConfigUsage);
 }
 

@@ -103,7 +103,7 @@ constexpr SettingRow kEncryptionRows[] = {
      .help = "Whether REPLICAOF and MIGRATE connect over TLS."},
     {.name = "tls-replication-verify-name",
      .group = SettingGroup::encryption,
-     .flags = not_in_redis | on_edge | protects,
+     .flags = not_in_redis | on_edge | protects | all_nodes,
      .kind = YesNo{&V::tls_replication_verify_name},
      .help = "Whether REPLICAOF, FAILOVER and MIGRATE require a certificate for the host that they "
              "name. With `no`, as in Redis, any certificate of a trusted CA is enough to be sent "

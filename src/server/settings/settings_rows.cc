@@ -361,7 +361,7 @@ constexpr SettingRow kRows[] = {
              "writes are undone."},
     {.name = "script-undo-limit",
      .group = SettingGroup::commands,
-     .flags = not_in_redis | all_nodes,
+     .flags = not_in_redis,
      .kind =
          MemorySize{
              .field = &V::script_undo_limit, .low = 0, .high = static_cast<uint64_t>(kInt64Max)},
