@@ -139,7 +139,7 @@ TEST_CASE("prewritten: good frames behind a torn one are normal after a power cu
   uint64_t reordered = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     Bench bench(seed);
-    bench.disk().set_latency_us(4'000);
+    bench.disk().set_latency([&bench] { return 3'000 + bench.rng.below(2'000); });
     bench.begin_prewritten();
     bench.write(static_cast<int>(bench.rng.below(60)));
     const uint64_t promised = bench.keys_before(bench.log->acknowledged());
