@@ -42,7 +42,7 @@ static_assert(topology::kSettingValueMax == 4096);
 // Returns why the setting can't be set for all nodes, or an empty string if it can.
 std::string_view why_not_cluster_wide(const SettingRow& row) {
   if (row.has(sensitive)) {
-    return "the cluster map stores no secrets: use CLUSTER CONFIG LOCAL on each node";
+    return "the cluster map stores no secrets: use CONFIG SET";
   }
   if (row.has(all_nodes)) return {};
   if (row.group == SettingGroup::encryption ||
@@ -321,17 +321,12 @@ void change_member_settings(ContextOf<NodeView> context,
   for (const Settings::Change& change : changes) {
     const SettingRow* const row = find_setting(change.name);
     const ConfigEntry* const entry = row == nullptr ? nullptr : &*next++;
-    const bool is_shared = entry != nullptr && row->has(all_nodes) &&
+    const bool is_shared = entry != nullptr && row->has(all_nodes) && can_be_cluster_wide(*row) &&
                            !QUORIS_PLANTED("config: CONFIG SET changes one node");
     if (!is_shared || !context.may_block()) own.push_back(change);
     if (!is_shared) continue;
-    const bool is_new = entry->value != format_setting(*row, node.runtime.values());
-    if (const std::string_view why = why_not_cluster_wide(*row); !why.empty()) {
-      if (is_new) return context.reply().error(config_set_failed(change.name, why).message);
-      continue;
-    }
     shared.push_back(*entry);
-    if (is_new) changed.push_back(row);
+    if (entry->value != format_setting(*row, node.runtime.values())) changed.push_back(row);
   }
   if (!own.empty() && !change_own_settings(context, own)) return;
   if (shared.empty()) return context.reply().ok();

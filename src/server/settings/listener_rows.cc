@@ -71,7 +71,7 @@ constexpr SettingRow kListenerRows[] = {
      .help = "The master name that Sentinel clients ask for. Empty: `mymaster`."},
     {.name = "sentinel-password",
      .group = SettingGroup::network,
-     .flags = not_in_redis | immutable | sensitive | all_nodes,
+     .flags = not_in_redis | immutable | sensitive,
      .kind = Text{.field = &V::sentinel_password, .rule = Text::Rule::line},
      .help =
          "Password of `sentinel-port`, where `requirepass` and ACL users don't apply. Empty: "

@@ -83,7 +83,7 @@ std::string section(const SettingRow& row) {
   text += fmt::format("Default: {}. Values: {}.", default_of(row), allowed_values(row));
   if (row.has(in_map)) {
     text += " Stored in the cluster map.";
-  } else if (row.has(all_nodes) && (!row.has(sensitive) || row.name == "requirepass")) {
+  } else if (row.has(all_nodes)) {
     text += " `CONFIG SET` changes all nodes.";
   } else if (row.is_fixed()) {
     text += " Set at startup only.";

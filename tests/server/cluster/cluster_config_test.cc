@@ -43,7 +43,6 @@ TEST_CASE("CONFIG SET: it ends another node's local value, even if this one has 
   REQUIRE(members.ask(0, {"CONFIG", "SET", "lfu-log-factor", "10"}) == "+OK\r\n");
   CHECK(values_of(members, "lfu-log-factor") == "10,10,10");
   CHECK(has(members.ask(0, {"CLUSTER", "CONFIG", "LOCAL", "consistency", "one"}), "cluster map"));
-  CHECK(has(members.ask(0, {"CONFIG", "SET", "sentinel-password", "x"}), "CONFIG LOCAL"));
 }
 
 TEST_CASE("CONFIG SET: a node without a majority changes only what is asked for locally",

@@ -777,7 +777,9 @@ TEST_CASE("replicaof: a message follows the write before it", "[server]") {
   members.write_all(TestClient::request_of({"SET", "k", "v"}) +
                     TestClient::request_of({"PUBLISH", "news", "k"}));
   const Replicaof& link = members.machine(members.holder).node().modules().replicaof;
-  REQUIRE(members.run_until([&] { return !subscriber.received().empty(); }));
+  std::string received;
+  for (int ms = 0; ms < 1'000 && (received = subscriber.received()).empty(); ++ms) members.run(1);
+  CHECK(received == "*3 $7 message $4 news $1 k");
   CHECK(link.status().applied_offset == kFirstOffset + members.stream.size());
 }
 
