@@ -239,8 +239,8 @@ class ThreeNodes(unittest.TestCase):
         filler.call("SELECT", 7)
         filler.call("MSET", *range(400))
         dump = os.path.join(source.folder, "export.rdb")
-        subprocess.run([QUORIS, "export", "--from", f"127.0.0.1:{source.port}", dump], check=True,
-                       capture_output=True)
+        subprocess.run([QUORIS, "export", "--from", f"127.0.0.1:{source.port}", "--rdb", dump],
+                       check=True, capture_output=True)
         before = self.transactions()
         subprocess.run([QUORIS, "import", dump, "--to", self.entrance.address, "--replace"],
                        check=True, capture_output=True)

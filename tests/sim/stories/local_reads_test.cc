@@ -287,7 +287,7 @@ TEST_CASE("local reads: a split read never shows half of a transaction", "[sim][
 
 TEST_CASE("local reads: a read sees the write before it in its pipeline", "[sim][stories]") {
   tell("reads: a local read overtakes its lane", [] {
-    Fixture f;
+    Fixture f(with_relaxed_order());
     // A GET would join the write in a bundle.
     f.reader.send_pipeline({"GET x", "SET x new", "MGET x"});
     return f.reader.replies() == "old, OK, new";
@@ -309,8 +309,8 @@ TEST_CASE("local reads: an uncertain write does not run after a later read", "[s
   tell("reads: a local read follows an uncertain write", [] {
     constexpr uint64_t kTimeoutMs = 1'500;
     constexpr size_t kWritesInWindow = 16;
-    Fixture f({.settings = {{"request-timeout", std::to_string(kTimeoutMs)}},
-               .tiny_limit = "overload: a tiny window"});
+    Fixture f(with_relaxed_order({.settings = {{"request-timeout", std::to_string(kTimeoutMs)}},
+                                  .tiny_limit = "overload: a tiny window"}));
     const Hold& writes = f.cluster.hold<data::Request>(kReplica1, {kPrimaryX});
     // The writes fill the window, so the last read keeps its barrier until they time out.
     std::vector<std::string> pipeline(kWritesInWindow + 2, "SET x new");

@@ -80,7 +80,7 @@ TEST_CASE("segments: each command runs once wherever the epoch ends", "[sim][sto
 
 TEST_CASE("segments: a retry has its database and its watched versions", "[sim][stories]") {
   for (const bool is_changed : {false, true}) {
-    ScriptedCluster cluster;
+    ScriptedCluster cluster(with_relaxed_order());  // SELECT would otherwise wait
     Connection& client = cluster.connect(kPrimaryX);
     Connection& other = cluster.connect();
     for (Connection* const one : {&client, &other}) one->expect("SELECT 1", "OK");

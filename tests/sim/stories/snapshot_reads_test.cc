@@ -113,6 +113,8 @@ TEST_CASE("snapshot reads: a key that expires has changed", "[sim][stories]") {
 TEST_CASE("snapshot reads: a stamp means nothing to the next primary", "[sim][stories]") {
   tell("reads: another primary validates a stamp", [] {
     Fixture f;
+    // A batched read ends with any epoch, and strict order always batches.
+    f.reader.expect("CONSISTENCY ORDER RELAXED", "OK");
     // The first primary's marks get ahead of the second one's. A bundle would make only one.
     f.reader.expect("MGET x y", "old old");
     f.writer.send_pipeline(std::vector<std::string>(200, "CONSISTENCY QUORUM SET y old"));
