@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/units.h"
+#include "cluster/topology/losses.h"
 #include "monitoring/verdict/verdict.h"
 #include "persistence/log_files.h"
 #include "persistence/paths.h"
@@ -181,7 +182,7 @@ TEST_CASE("damage: a majority of replicas in quarantine needs an operator", "[si
       cluster.start(node);
     }
     cluster.run(5'000);
-    return client.ask("GET x").starts_with("-");
+    return !topology::has_unacknowledged_loss(*newest_map(cluster.world()));
   });
 }
 
