@@ -91,7 +91,7 @@ class Backup(ServerTest):
                     self.assertEqual(checked.returncode, 1)
 
     def test_a_copy_that_the_writer_overtakes_has_no_hole(self):
-        server = start_quoris("--appendfsync", "always")
+        server = start_quoris("--appendonly", "yes", "--appendfsync", "always")
         self.addCleanup(server.stop)
         client = self.enterContext(server.client())
         for number in range(20):

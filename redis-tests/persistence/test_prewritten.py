@@ -17,7 +17,7 @@ KEYS = 200
 class Prewritten(DurableTest):
     def fill(self, policy):
         """Returns whether the newest segment or the next one ends in prewritten zeros."""
-        self.start_server("--appendfsync", policy)
+        self.start_server("--appendonly", "yes", "--appendfsync", policy)
         self.data = os.path.join(self.server.folder, "data")
         client = self.connect()
         for number in range(KEYS):

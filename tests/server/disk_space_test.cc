@@ -15,7 +15,8 @@ constexpr std::string_view kFull = "-MISCONF The disk is too full for this write
 
 class SmallDisk : public DurableMachine {
  public:
-  SmallDisk() {
+  explicit SmallDisk(bool prewrites = true) {
+    if (!prewrites) disk().set_copy_on_write();
     disk().set_capacity(kCapacity);
     REQUIRE(start());
     REQUIRE(ask({"SET", "old", "1"}) == "+OK\r\n");
@@ -38,6 +39,12 @@ class SmallDisk : public DurableMachine {
   Durability& durability() { return node().storage().durability(); }
 
   const std::string value = std::string(10'000, 'v');
+};
+
+// Each write of its log needs new space, and all segments have the same size.
+class AppendingDisk : public SmallDisk {
+ public:
+  AppendingDisk() : SmallDisk(false) {}
 };
 
 TEST_CASE("disk space: writes are refused before the disk fails", "[server]") {
@@ -130,7 +137,7 @@ TEST_CASE_METHOD(SmallDisk, "disk space: a request larger than the space is refu
 TEST_CASE("disk space: the reserve takes a write when another program has filled the disk",
           "[server]") {
   fails_with("disk space: there is no reserve");
-  SmallDisk machine;
+  AppendingDisk machine;
   for (int i = 0; i < 30; ++i) REQUIRE(machine.write(i) == "+OK\r\n");
   machine.disk().set_capacity(machine.disk().bytes_used());
   REQUIRE(machine.write(30) == "+OK\r\n");
@@ -145,7 +152,7 @@ TEST_CASE_METHOD(SmallDisk, "disk space: a start uses the reserve", "[server]") 
   CHECK(ask({"GET", "old"}) == "$1\r\n1\r\n");
 }
 
-TEST_CASE_METHOD(SmallDisk, "disk space: a small shortage spares the files that undo a flush",
+TEST_CASE_METHOD(AppendingDisk, "disk space: a small shortage spares the files that undo a flush",
                  "[server]") {
   constexpr uint64_t kLarger = 200'000'000;
   disk().set_capacity(kLarger);

@@ -144,8 +144,9 @@ bool DiskSpace::make_room() {
   const bool has_released =
       !is_growing_reserve_ &&
       persistence::release_reserve(runtime_.env().disk, durability_.directory()->path());
-  // The end of this turn, or the next batch, measures again.
+  // The end of this turn measures again, or a timer if the write has failed in a job.
   measure_at_ = measure_after_ = 0;
+  measure_soon();
   const bool had_cache = durability_.graph_cache().give_way();
   const bool had_zeros = durability_.log() != nullptr && durability_.log()->prewritten() > 0;
   may_prewrite_ = false;
