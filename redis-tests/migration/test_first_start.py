@@ -41,7 +41,8 @@ class FirstStart(unittest.TestCase):
         return expected
 
     def files(self):
-        return {path: path.read_bytes() for path in self.folder.rglob("*") if path.is_file()}
+        paths = [*self.folder.glob("*.rdb"), *self.folder.glob("appendonlydir/*")]
+        return {path: path.read_bytes() for path in paths}
 
     def start(self, *arguments):
         node = start_quoris("--dir", str(self.folder), *arguments)
@@ -55,7 +56,7 @@ class FirstStart(unittest.TestCase):
         with node.client() as client:
             self.assertEqual(contents(client), expected)
             self.assertEqual(client.call("FCALL", "f", 0), 7)
-        self.assertLessEqual(before.items(), self.files().items())
+        self.assertEqual(self.files(), before)
         return node
 
     def check_refused(self, why, *arguments):

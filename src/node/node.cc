@@ -231,7 +231,8 @@ inline void Node::run_requests(Turn& turn) {
     turn.shared->key_merge().go_on();
   if (replicaof_->wants_turn() && turn.may_run) [[unlikely]]
     replicaof_->run_turn();
-  if (runtime_.gate().refuses(GateAction::client_read)) [[unlikely]]
+  if (runtime_.gate().has(GateReason::stale) || runtime_.gate().has(GateReason::never_synced))
+      [[unlikely]]
     replicaof_->update_gate();
   if (exec_.search().paused() > 0 && turn.may_run) [[unlikely]]
     exec_.search().loop().run(storage_.indexing());

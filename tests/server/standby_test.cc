@@ -226,10 +226,12 @@ TEST_CASE("standby: a restart in a full sync serves nothing, even without a sour
   const std::string file = replica_test::dump({{"first", "1"}, {"second", "2"}});
   standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kId, file.size(),
                           file.substr(0, file.size() - 12)));
+  REQUIRE(standby.machine.node().runtime().is_copying_source());
   standby.configure_source("");
   standby.machine.advance_ms(2'000);
+  REQUIRE(standby.ask({"SAVE"}) == "+OK\r\n");
   standby.configure_source("");
-  REQUIRE(standby.ask({"GET", "first"}).starts_with("-LOADING"));
+  REQUIRE_THAT(standby.ask({"GET", "first"}), Catch::StartsWith("-LOADING"));
   CHECK(standby.ask({"SET", "k", "v"}).starts_with("-LOADING"));
   CHECK(standby.ask({"PSYNC", "?", "-1"}).starts_with("-NOMASTERLINK"));
   CHECK(standby.ask({"REPLICAOF", "NO", "ONE"}).starts_with("-LOADING"));

@@ -50,7 +50,7 @@ std::vector<Expected> expectations() {
       {Action::expire_on_write, bad_disk, {following}},
       {Action::read_store, no_data},
       {Action::maintain, frozen},
-      {Action::expire, frozen + paused + no_space, {following}},
+      {Action::expire, frozen + paused + no_space, {following, copying_source}},
       {Action::evict, no_data + paused, {following}},
       {Action::retry_claims, frozen + paused + bad_disk + no_space},
       {Action::write_marker, bad_disk},

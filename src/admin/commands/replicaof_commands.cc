@@ -33,8 +33,7 @@ namespace errors = command::errors;
 std::string promotion_error(Modules& node) {
   if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
   if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
-  if (!node.runtime.gate().has(GateReason::never_synced)) return {};
-  if (!node.replicaof.awaits_full_sync()) return std::string(kPromotionWhileLoading);
+  if (!node.replicaof.awaits_full_sync()) return {};
   return "ERR this standby is empty, and has not synced with its source. Wait for "
          "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
 }

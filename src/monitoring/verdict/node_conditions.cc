@@ -162,8 +162,6 @@ void find_source_faults(MonitoringParts& node, RaisedConditions& found) {
                 "a restart has interrupted a full sync; send REPLICAOF again, or REPLICAOF NO ONE "
                 "FORCE");
   }
-  if (node.runtime.gate().has(GateReason::never_synced))
-    found.raise(Condition::standby_never_synced);
   if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
   if (!node.replicaof.knows_status()) return;
   const SourceStatus link = node.replicaof.status();
@@ -218,7 +216,9 @@ RaisedConditions node_conditions(MonitoringParts& node) {
     find_index_faults(node.storage.indexing(), found);
     find_certificates(node, found);
     if (node.followers != nullptr) find_follower_faults(node, found);
-    if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
+    if ((node.replicaof.is_active() || node.runtime.is_copying_source()) &&
+        !node.storage.is_loading())
+      find_source_faults(node, found);
   });
   return found;
 }

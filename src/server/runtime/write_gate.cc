@@ -83,9 +83,10 @@ constexpr auto kRows = std::to_array<GateRow>({
      .condition = Condition::standby_stale,
      .refuses = {client_read},
      .error = command::errors::kMasterDown},
+    // The marker of the unfinished sync counts as expired, and must stay even without a source.
     {.reason = Reason::copying_source,
      .condition = Condition::standby_syncing,
-     .refuses = {client_read},
+     .refuses = {client_read, expire},
      .error = command::errors::kCopyingSource},
     {.reason = Reason::never_synced,
      .condition = Condition::standby_never_synced,

@@ -104,7 +104,7 @@ bool Replicaof::has_never_synced() const {
   // The first keys may arrive before all partitions know of the full sync.
   if (runtime_.gate().has(GateReason::never_synced) && runtime_.cluster() != nullptr &&
       is_loading_from_source(runtime_.cluster()->map())) {
-    return true;
+    return !QUORIS_PLANTED("server: readers see a full copy in progress");
   }
   return !holds_keys(storage_) && !do_peers_report_keys(runtime_);
 }
@@ -145,7 +145,9 @@ void Replicaof::on_recovered() {
   look();
   // A restart is no consent to replace the data.
   if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
-  if (source_ && source_->is_guarded) source_->is_unconfirmed = false;
+  // Only a follower has a note of missing data, which outlasts its journal.
+  if (source_ && (source_->is_guarded || !storage_.journal().missing_data().empty()))
+    source_->is_unconfirmed = false;
   update_gate();
   if (!is_within_full_copy(storage_, DbIndex{0})) return;
   runtime_.set_copying_source(is_active() ||

@@ -528,7 +528,7 @@ TEST_CASE("cluster replicaof: a failed command outlasts the holder", "[replica]"
   REQUIRE(members.shows(members.holder, "master_missing_data:a command that failed\r"));
   CHECK(has(members.ask(members.holder, {"REPLICAOF", "NO", "ONE"}), "lacks data"));
 
-  const std::string file = dump({});
+  const std::string file = dump({{key, "1"}});
   members.offer_snapshot(file.size());
   members.say(file);
   members.stream.clear();
