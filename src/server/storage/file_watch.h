@@ -31,10 +31,10 @@ class FileWatch {
   FileWatch(Runtime& runtime, Durability& durability)
       : runtime_(runtime), durability_(durability) {}
 
-  // From now on the small file must exist. `rewrite` may block. Without `check` it is not reread.
+  // From now on the small file must exist. `rewrite` may block. A null `is_intact` skips rereads.
   void keep(std::string_view name, std::function<Status()> rewrite,
-            persistence::ContentCheck check = &persistence::is_intact_record) {
-    kept_[std::string(name)] = {.rewrite = std::move(rewrite), .check = check};
+            persistence::ContentCheck is_intact = &persistence::is_intact_record) {
+    kept_[std::string(name)] = {.rewrite = std::move(rewrite), .check = is_intact};
   }
 
   void forget(std::string_view name) { kept_.erase(std::string(name)); }
