@@ -416,6 +416,9 @@ TEST_CASE("gap: versions never go back across a restart", "[server]") {
 TEST_CASE("durability: a start that fails after loading serves no client", "[durability]") {
   DurableMachine machine;
   REQUIRE(machine.start());
+  // After an unclean end, the recovery itself would rename a file.
+  machine.node().shutdown({}, [] {});
+  machine.advance_ms(1'000);
   machine.kill();
   machine.disk().fail(sim::SimDisk::Operation::rename, {});
   REQUIRE_FALSE(machine.start());

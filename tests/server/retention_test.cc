@@ -99,7 +99,9 @@ TEST_CASE("retention: at its size limit the history shrinks in steps", "[retenti
 TEST_CASE("retention: it gives way before the disk is full", "[retention]") {
   Machine machine;
   machine.flush();
-  machine.disk().set_capacity(machine.disk().bytes_used() + 10 * kMegabyte);
+  // Prewritten space is freed first.
+  const uint64_t zeros = machine.node().storage().durability().log()->prewritten();
+  machine.disk().set_capacity(machine.disk().bytes_used() - zeros + 10 * kMegabyte);
   machine.advance_ms(2'000);
   CHECK(machine.files().bytes() == 0);
 }

@@ -21,6 +21,13 @@ using persistence::RetainedFiles;
 // two checks. With more, small disks retain nothing.
 constexpr uint64_t kFreeBytesMin = uint64_t{16} << 20;
 
+// A log that prewrites takes a whole segment at once, when half of the last one is left. That is
+// too sudden for the next check, so it always counts with that much.
+uint64_t disk_bytes_of(const persistence::AppendLog& log) {
+  const uint64_t zeros_max = persistence::AppendLog::Options().segment_bytes * 3 / 2;
+  return distance(log.first(), log.appended()) + (log.prewritten() > 0 ? zeros_max : 0);
+}
+
 }  // namespace
 
 void Retention::begin_with(persistence::Manifest manifest,
@@ -50,8 +57,7 @@ RetainedFiles::Limits Retention::limits() const {
   return {.now_ms = runtime_.data_time_ms(),
           .retention_ms = runtime_.values().restore_retention_s * kMsPerSecond,
           .bytes_max = runtime_.values().restore_retention_size,
-          .log_bytes =
-              log == nullptr ? 0 : distance(log->first(), log->appended()) + log->prewritten()};
+          .log_bytes = log == nullptr ? 0 : disk_bytes_of(*log)};
 }
 
 persistence::Manifest Retention::with_points(persistence::Manifest after,
