@@ -87,6 +87,10 @@ class StoredData(ClusterTest):
         self.addCleanup(server.stop)
         self.assertEqual(indexes_of(server), wanted)
 
+    def test_a_node_alone_of_format_14(self):
+        """Its last segment is prewritten."""
+        self.check_alone("format14-alone", "--aclfile", USERS_FILE)
+
     def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)
         self.assertGreater(len(wanted), more_keys_than)
@@ -174,6 +178,9 @@ class StoredData(ClusterTest):
         for node in cluster.nodes:
             self.assertEqual(node.ask("CLUSTER", "KEYSLOT", "key:35"),
                              node.ask("CLUSTER", "KEYSLOT", "{key:2}"))
+
+    def test_members_of_format_14(self):
+        self.check_shared("format14-shared", range(16))
 
     def test_a_node_alone_of_format_10(self):
         folder, wanted = self.unpacked("format10-alone")
