@@ -91,7 +91,11 @@ def log_cost(options):
 def log_bytes(server):
     paths = glob.glob(os.path.join(server.folder, "*.qlog")) or glob.glob(
         os.path.join(server.folder, "appendonlydir", "*.aof"))
-    return sum(os.path.getsize(path) for path in paths)
+    total = 0
+    for path in paths:
+        with open(path, "rb") as file:
+            total += len(file.read().rstrip(b"\0"))  # without prewritten zeros
+    return total
 
 
 def log_size(_options):
