@@ -130,6 +130,7 @@ uint64_t Takeover::flags_of(NodeNumber node) const {
 // Returns true while a missing replica, even one that is down, may have writes that an unconfirmed
 // one has lost. A replica ends the wait with its next report, which a stalled disk may delay.
 bool Takeover::awaits_intact(const Choice& choice) const {
+  if (choice.awaiting == 0) return false;
   const size_t replicas = entry_.replicas.size();
   return choice.answered < replicas && choice.counted - choice.awaiting <= replicas / 2 &&
          context_.now_us() < began_us_ + member::kUnconfirmedWaitUs && unusable_replicas() == 0 &&

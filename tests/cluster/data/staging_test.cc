@@ -27,6 +27,13 @@ constexpr size_t kKeys = 400;
 
 uint64_t digest_of(Bench& bench) { return bench.store.db(DbIndex{0}).digest(); }
 
+// Leaves out the file in which the outvoted receiver keeps its old values for good.
+std::vector<std::string> staging_files(sim::SimEnv& env) {
+  std::vector<std::string> names = env.disk().list("data").value();
+  std::erase_if(names, [](const std::string& name) { return name.starts_with(kDiscardedPrefix); });
+  return names;
+}
+
 // The receiver has the keys "old:*". The sender leads a newer epoch, is empty, and has no backlog.
 struct Pair : store::BatchListener {
   explicit Pair(size_t old_keys = kKeys) {
@@ -112,7 +119,7 @@ struct Pair : store::BatchListener {
     run_until([this] { return receiver.replica().is_at(sender.replica().state().position.count); });
     CHECK(digest_of(receiver) == digest_of(sender));
     exchange();
-    CHECK(env.disk().list("data")->empty());
+    CHECK(staging_files(env).empty());
     CHECK(receiver.replicator->staging_memory() == 0);
   }
 
@@ -137,7 +144,7 @@ void recover(Bench& bench, sim::SimEnv& env, const Bench& before) {
   bench.replicator->restore({before.logged_state()}, false, false);
   bench.pass(50);
   env.timers().advance(50'000);
-  CHECK(env.disk().list("data")->empty());
+  CHECK(staging_files(env).empty());
 }
 
 }  // namespace
@@ -253,7 +260,7 @@ TEST_CASE("staging: the file stays until the log has the installation on disk", 
   };
   pair.run_until([&] { return pair.receiver.replica().is_in_sync(); });
   pair.exchange();
-  CHECK(pair.env.disk().list("data")->size() == 1);
+  CHECK(staging_files(pair.env).size() == 1);
   pair.receiver.syncs = true;
   pair.exchange();
   pair.finish();

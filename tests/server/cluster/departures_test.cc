@@ -100,6 +100,7 @@ TEST_CASE("REMOVE: an entry that no check has seen gives no data up", "[server]"
 
 TEST_CASE("REMOVE: needs FORCE if the other replicas have lost power", "[server]") {
   Departure cluster("3");
+  for (const size_t node : {0, 1, 2}) cluster.machine(node).set("appendfsync", "everysec");
   cluster.run(2'000);
   for (const size_t node : {0, 1, 2}) cluster.crash(node);
   for (const size_t node : {0, 1}) static_cast<void>(cluster.begin_life(node));
