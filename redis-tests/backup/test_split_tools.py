@@ -91,7 +91,7 @@ class Directories(SplitTest):
         self.check_restores(second, *unsplit)
         self.check_restores(first, *unsplit, "--until", early)
         self.check_restores(first, *unsplit, "--before-flush")
-        self.check_restores(last, copies[0])
+        self.check_restores(last, copies[0], "--partial")
         for directories in (copies, [unsplit[2], *copies[:2]]):
             for wanted, *words in (
                     (first, "--until", early), (first, "--until", after, "--before-flush"),
@@ -130,7 +130,7 @@ class Directories(SplitTest):
         self.assertTrue(0 < len(moved) < len(keys))
         for key in moved:
             self.node.call("CONSISTENCY", "ALL", "DEL", key)
-        self.check_restores(self.state(), *unsplit, *self.backups(newcomer.data))
+        self.check_restores(self.state(), *unsplit, *self.backups(newcomer.data), "--partial")
         self.check_restores(self.state(), *self.copies())
 
     def test_check_restore_and_recover_with_a_node_that_died_in_the_seal(self):
