@@ -158,6 +158,7 @@ MARKS = {
         "test_slots_port.Changes.*_tls_*",
         "test_slots_port.FiveNodes.*",
         "test_slots_port.UnderLoad.*",
+        "test_standby_messages.Sharded.*left_out*",
         "test_split_tools.*_supplies_only_*",
         "test_split_tools.Running.*",
         "test_two_sites.*",
