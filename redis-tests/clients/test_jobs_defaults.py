@@ -41,7 +41,8 @@ class Faults:
     """Beside a ClusterTest that has NODES."""
 
     def setUp(self):
-        self.nodes = self.cluster(self.NODES)
+        # By default a crash disconnects subscribers, which Celery and rq log as an error.
+        self.nodes = self.cluster(self.NODES, "--pubsub-disconnect-on-loss", "no")
         self.nodes.wait_takes_transactions()
         for node in self.nodes.up:
             node.call("CONFIG", "RESETSTAT")
@@ -137,6 +138,7 @@ class ThreeNodes(Faults, ClusterTest):
     def test_three_nodes_grow_to_six_and_one_is_killed(self):
         primary = self.nodes.sequencer()
         self.assertEqual(primary.ask("CLUSTER", "PLAN")["partitions"], 1)
+        primary.call("CONFIG", "SET", "auto-split", "yes")
         self.start_applications(primary, ["bullmq"])
         for _ in range(3):
             self.start_node(self.nodes.add())
