@@ -21,6 +21,7 @@ TEST_CASE("publish order: a message waits for earlier writes, not for reads", "[
     for (const std::string_view publish : {"PUBLISH", "SPUBLISH"}) {
       INFO(publish << " behind " << key);
       DurableMachine::Client client = machine.connect();
+      REQUIRE(machine.at_once(client, {"CONSISTENCY", "ORDER", "RELAXED"}) == "+OK\r\n");
       machine.send(client, {"TTL", key});  // a read that becomes a request
       static_cast<void>(machine.at_once(client, {publish, "news", "changed"}));
       CHECK(is_told());
