@@ -27,6 +27,9 @@ TEST_CASE("copy check: a setting warns only if the target offers less", "[tools]
   CHECK(!warns("timeout", "300", "0"));
   CHECK(warns("appendfsync", "always", "everysec"));
   CHECK(!warns("appendonly", "no", "yes"));
+  CHECK(compare_settings({{"appendonly", "no"}, {"appendfsync", "always"}},
+                         {{"appendfsync", "everysec"}})
+            .empty());
   CHECK(compare_settings({{"search-default-dialect", "2"}}, {}).empty());
 }
 

@@ -100,8 +100,9 @@ class Play:
         for command in (("SELECT", 0), ("FLUSHALL",), ("CONFIG", "SET", "slowlog-max-len", 128),
                         ("SLOWLOG", "RESET"), ("CONFIG", "RESETSTAT")):
             self._both(*command)
-        # The default of Quoris is another.
+        # Quoris has other defaults.
         self._both("CONFIG", "SET", "hash-max-listpack-entries", 512)
+        self._both("CONFIG", "SET", "appendfsync", "always")
         names = [name for name in SETTINGS if name not in (b"nosuch", b"databases")]
         self.settings = [{names[place]: self._value(client, names[place])
                           for place in range(len(names))} for client in self._admins()]

@@ -105,10 +105,12 @@ std::vector<std::string_view> compared_settings() {
 
 std::vector<std::string> compare_settings(const ReportedSettings& source,
                                           const ReportedSettings& target) {
+  const bool has_log = !source.contains("appendonly") || source.at("appendonly") != "no";
   std::vector<std::string> lines;
   for (const auto& [name, suffices] : kComparedSettings) {
     if (!source.contains(name) || !target.contains(name)) continue;
     if (suffices(source.at(name), target.at(name))) continue;
+    if (name == "appendfsync" && !has_log) continue;
     lines.push_back(fmt::format("{} is {} at the source, and {} at the target", name,
                                 quote_for_display(source.at(name)),
                                 quote_for_display(target.at(name))));
