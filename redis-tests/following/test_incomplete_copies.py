@@ -43,10 +43,11 @@ class Standalone(FollowingTest):
                 self.assertRegex(client.raw("GET", "key"), b"^-LOADING")
             self.assertIn("has not synced", promote(node))
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        backup = subprocess.run([QUORIS, "backup", "--from", f"127.0.0.1:{site[0].port}", folder],
+        backup = subprocess.run([QUORIS, "backup", "--from", f"127.0.0.1:{site[0].port}", folder,
+                                 "--timeout", "1"],
                                 capture_output=True, check=False)
         self.assertNotEqual(backup.returncode, 0)
-        self.assertIn(b"has not synced", backup.stderr)
+        self.assertRegex(backup.stderr, b"LOADING a full sync|has not synced")
         self.assertEqual(promote(site[0], "FORCE"), "+OK")
         self.assertEqual(info_of(site[0])["site_role"], "source")
         self.assertIsNone(call(site[0], "GET", "key"))

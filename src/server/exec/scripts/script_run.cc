@@ -374,8 +374,7 @@ void ScriptRun::look_around(uint64_t now_ns) {
   const bool is_overdue = has_passed(values.busy_reply_threshold_ms, 0);
   const bool is_past_delay =
       is_overdue && has_passed(values.busy_failover_delay_ms, values.busy_reply_threshold_ms);
-  const bool is_past_limit =
-      has_passed(values.script_time_limit_ms, 0) && caller_.debugged_by == nullptr;
+  const bool is_past_limit = has_passed(values.script_time_limit_ms, 0) && !rules_.is_debugged;
   if (is_overdue && !std::exchange(is_blocking_, true)) {
     runtime_.log().write(LogLevel::warning,
                          "a script has been running for {} ms ({}): other clients get -BUSY. "

@@ -29,7 +29,8 @@ class ScriptRun final : public script::Host {
     bool is_readonly = false;
     bool may_pass_memory_limit = false;
     bool is_read_only_replica = false;  // so is the node for the caller
-    bool is_alone = false;              // in a copy of the process, where nobody else is served
+    bool is_debugged = false;
+    bool is_alone = false;  // in a copy of the process, where nobody else is served
   };
 
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.

@@ -192,6 +192,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, std::strin
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
                   .is_read_only_replica =
                       runtime_.refuses_writes_of(caller) || is_behind_demotion(runtime_, caller),
+                  .is_debugged = debugging_.debugger() != nullptr,
                   .is_alone = debugging_.is_in_copy()});
   running_ = &host;
   running_keys_ = arguments.first(keys);
