@@ -265,9 +265,8 @@ class Settings(unittest.TestCase):
                 ("--announce-host 0.0.0.0", 1, "is a wildcard"),
                 ("--announce-host ::", 1, "is a wildcard"),
                 ("--announce-host 127.0.0.1:6379", 1, "includes a port"),
-                ("--announce-host ::1 --cluster-port 1 --memory-limit 1gb --maxmemory 90%", 0,
-                 "^# The settings"),
-                ("--announce-host ::1", 1, "would be standalone"),
+                ("--announce-host ::1 --memory-limit 1gb --maxmemory 90%", 0, "^# The settings"),
+                ("--replication-factor 3", 1, "would be standalone"),
                 ("--memory-limit 1gb --maxmemory 100%", 0, "warning: maxmemory .* is above"),
                 ("--memory-limit 512", 0, "warning: memory-limit is only 512 bytes"),
                 ("--memory-limit 1gb --maxmemory 2gb", 0, "warning: maxmemory .* is above")):

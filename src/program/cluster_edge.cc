@@ -80,10 +80,9 @@ Status check_functions(const std::string& directory) {
 // An operator who gives these settings expects a cluster.
 Status check_standalone(const SettingValues& values) {
   std::string said;
-  for (const char* name :
-       {"cluster-name", "cluster-secret", "cluster-secret-alternate", "announce-host", "weight",
-        "replication-factor", "partitions", "slots-port", "slots-replica-port", "tls-slots-port",
-        "tls-slots-replica-port", "sentinel-port"}) {
+  for (const char* name : {"cluster-name", "cluster-secret", "cluster-secret-alternate", "weight",
+                           "replication-factor", "partitions", "slots-port", "slots-replica-port",
+                           "tls-slots-port", "tls-slots-replica-port", "sentinel-port"}) {
     const server::SettingRow& row = *server::find_setting(name);
     if (format_setting(row, values) == server::default_value(row)) continue;
     said += (said.empty() ? "" : ", ") + std::string(name);
