@@ -235,7 +235,7 @@ class Faults(Restoring):
 
         target = start_cluster(self.cluster(0, "--partitions", "2"))
         copies = self.backups(*[node.data for node in self.nodes.nodes[2:]])
-        self.restore(*copies, "--to", target.nodes[0].address)
+        self.restore(*copies, "--partial", "--to", target.nodes[0].address)
         self.check_same(target.nodes[1], wanted, DATABASES)
 
     def test_hints_and_read_repair_keep_their_database(self):
