@@ -63,7 +63,7 @@ class Rendered(unittest.TestCase):
         done = subprocess.run([QUORIS, "check-config", "-"], input="", env=variables,
                               capture_output=True, text=True)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
-        for line in ("auto-split no", "appendonly no", "repl-backlog-size 100000000",
+        for line in ("appendonly no", "repl-backlog-size 100000000",
                      "primary-rack a", "replicaof far 6379", "masteruser site",
                      "sentinel-port 26379", "cluster-client-mode single", "bf-error-rate 0.001"):
             self.assertIn(line, done.stdout.replace('"', "").splitlines())

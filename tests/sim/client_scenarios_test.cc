@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/planted.h"
+#include "sim/search/swarm.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim {
@@ -142,8 +143,9 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"transaction-lists", "crash_at_write", "1", "data: a write is sent twice"},
   }));
   INFO(scenario);
-  const SimOptions options = small_cluster_with(
+  SimOptions options = small_cluster_with(
       scenario, {"--faults", faults, "--partitions", partitions, "--plant", bug});
+  if (scenario == "own-keys" || scenario == "split-commands") relax_order(options);
   CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 60}));
 }
 

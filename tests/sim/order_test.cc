@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/planted.h"
+#include "sim/search/swarm.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim {
@@ -61,6 +62,7 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   INFO(bug);
   SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");
   options.plant = bug;
+  if (bug == "order: MSET and DEL are split") relax_order(options);
   // About one seed in 60 finds the bug with the uncertain write.
   CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 300}));
 }

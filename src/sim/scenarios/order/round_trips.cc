@@ -95,11 +95,11 @@ class RoundTripsScenario final : public FaultFreeScenario {
              100,
              {{"LPUSH", "log:#", "v"}, {"LTRIM", "log:=", "0", "9"}}},
             {"SCAN COUNT 1000", 3, 1, {{"SCAN", "0", "COUNT", "1000"}}},
-            {"16 GET", 3.2, 16, {get}, true},
-            {"16 GET in strict order", 3.2, 1, in_strict_order(16, get), true},
-            {"MGET of five keys in strict order", 3.2, 1, in_strict_order(1, mget), true},
+            {"16 GET", 2, 16, {get}},
+            {"16 GET in strict order", 3.5, 1, in_strict_order(16, get), true},
+            {"MGET of five keys in strict order", 3.5, 1, in_strict_order(1, mget), true},
             {"16 SET", 3, 16, {set}},
-            {"16 SET in strict order", 7, 1, in_strict_order(16, set)}};
+            {"16 SET in strict order", 8, 1, in_strict_order(16, set)}};
   }
 
   [[nodiscard]] static std::vector<Words> in_strict_order(size_t repeats, const Words& command) {
