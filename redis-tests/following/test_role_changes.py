@@ -180,11 +180,14 @@ class Standalone(TwoSites):
         self.switch_over([standby], site)
 
     def test_a_fail_back_beyond_the_backlog_needs_force(self):
-        site, standby = self.site("--repl-backlog-size", "64kb"), self.node()
+        site = self.site("--repl-backlog-size", "64kb", "--repl-backlog-disk-size", "0")
+        standby = self.node()
         self.link(site, [standby])
         call(standby, "REPLICAOF", "NO", "ONE")
         for number in range(40):
-            call(site[0], "SET", f"own {number}", "x" * 500_000)
+            call(site[0], "SET", f"own {number}", "x" * 50_000)
+        wait_until(lambda: int(info_of(site[0])["repl_backlog_histlen"]) < 1_000_000,
+                   "the backlog is trimmed", PATIENCE_S)
         call(site[-1], "REPLICAOF", "127.0.0.1", standby.port)
         await_field(site[-1], "master_link_needs_operator", "1")
         self.assertEqual(call(site[0], "DBSIZE"), 41)
