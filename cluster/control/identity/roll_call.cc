@@ -45,6 +45,9 @@ void RollCall::run(raft::Raft& raft, bool has_had_lease) {
   } else if (elapsed_us() >= kRollCallPauseUs) {
     for (const NodeNumber voter : raft.configuration().voters) call(voter, raft);
   }
+  if (!claims_whole_log() && std::exchange(has_claimed_log_, false)) {
+    for (const auto& [number, voter] : voters_) send(number, raft, false);
+  }
   for (auto& [number, voter] : voters_) {
     if (links_.is_up(number, bus::LinkKind::control)) voter.connected_us = context_.now_us();
   }
@@ -78,9 +81,21 @@ void RollCall::call(NodeNumber number, const raft::Raft& raft) {
   send(number, raft, true);
 }
 
+// A power cut may have taken the last second of the commit index, but not the entries. The claim is
+// limited in time, because it leaves no other candidate.
+bool RollCall::claims_whole_log() const {
+  return context_.self.is_unconfirmed && state_ != State::over &&
+         elapsed_us() < member::kUnconfirmedWaitUs &&
+         !QUORIS_PLANTED("restore: a rebooted voter reports only its stored commit index");
+}
+
 void RollCall::send(NodeNumber to, const raft::Raft& raft, bool wants_answer) {
   called_in_ = raft.term();
-  const raft::LogBase own = raft.committed_entry();
+  raft::LogBase own = raft.committed_entry();
+  if (claims_whole_log()) {
+    has_claimed_log_ = true;
+    own = {.index = raft.last_index(), .term = raft.log().last_term()};
+  }
   peers_.send(to,
               RollCallMessage{.index = own.index, .term = own.term, .wants_answer = wants_answer});
 }

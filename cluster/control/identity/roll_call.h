@@ -44,6 +44,7 @@ class RollCall {
 
   [[nodiscard]] uint64_t elapsed_us() const;
   [[nodiscard]] uint64_t wait_us() const;
+  [[nodiscard]] bool claims_whole_log() const;
   [[nodiscard]] bool is_missing(NodeNumber voter) const;
   [[nodiscard]] raft::LogBase vote_floor() const;
   [[nodiscard]] uint64_t term_step(Term term) const;
@@ -55,6 +56,7 @@ class RollCall {
   const bus::Links& links_;
   PeerDirectory& peers_;
   bool has_logged_ = false;
+  bool has_claimed_log_ = false;
   State state_ = State::waiting;
   std::optional<uint64_t> began_us_;
   std::optional<Term> called_in_;  // the last term in which this node took part in a roll call

@@ -5,6 +5,8 @@
 
 #include "base/conditions/table.h"
 #include "cluster/control/identity/directory_trust.h"
+#include "cluster/control/identity/roll_call.h"
+#include "cluster/raft/raft_files.h"
 #include "persistence/paths.h"
 #include "tests/cluster/control/control_world.h"
 #include "tests/fails_with.h"
@@ -105,6 +107,25 @@ TEST_CASE("restores: unconfirmed voters wait ten seconds for the intact one", "[
   cluster.world.advance_ms(9'900);
   REQUIRE_FALSE(cluster.has_leader());
   cluster.world.until([&] { return cluster.has_leader(); }, 1'000, "a leader");
+}
+
+TEST_CASE("restores: a rebooted voter stands for its whole log", "[control]") {
+  fails_with("restore: a rebooted voter reports only its stored commit index");
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  REQUIRE(cluster.intact.disk().remove("data/quoris.raft-commit"));
+  for (const size_t i : {0U, 1U, 2U}) cluster.world.node(i).config.is_unconfirmed = true;
+  cluster.restore();
+  cluster.world.advance_ms(3'000);
+  // The intact voter answers the roll call, but is too slow to campaign first.
+  REQUIRE(cluster.intact.start());
+  cluster.world.until([&] { return !cluster.world.control(0).roll_call().is_waiting(); }, 2'000,
+                      "the roll call ends");
+  cluster.intact.pause();
+  cluster.world.advance_ms(900);
+  REQUIRE_FALSE(cluster.has_leader());
+  cluster.intact.resume();
+  cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
 }
 
 TEST_CASE("restores: a restart during the wait keeps the doubt", "[control]") {
