@@ -268,6 +268,8 @@ TEST_CASE("ends: where all disks fail nobody gives partitions away in circles", 
     trio.run(100 * kUsPerMs);
     return client.received;
   };
+  // In strict order, the refused writes below would time out one after the other.
+  REQUIRE(ask("CONSISTENCY ORDER RELAXED") == "+OK\r\n");
   REQUIRE(ask("SET other value") == "+OK\r\n");
   const auto each_disk = [&](const auto& change) {
     for (size_t i = 0; i < kNodes; ++i) change(trio.world.machine(i).disk());
