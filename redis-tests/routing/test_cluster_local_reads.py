@@ -169,7 +169,8 @@ class ThreeNodes(unittest.TestCase):
 
 class Stopping(unittest.TestCase):
     def test_a_client_that_always_has_reads_waiting_gets_the_replies_to_its_writes(self):
-        cluster = Cluster(*SHARDED)
+        # In strict order, a read behind an open write is never local.
+        cluster = Cluster(*SHARDED, "--strict-order", "no")
         self.addCleanup(cluster.remove)
         cluster.start(3)
         cluster.wait_takes_streams()

@@ -15,7 +15,7 @@ import unittest
 
 import redis
 
-from support.cluster import JOIN_S, steady_port
+from support.cluster import AUTO_SPLIT, JOIN_S, steady_port
 from support.fixtures.counters import Ends
 from support.fixtures.tls import TlsTest
 from support.fixtures.tls import setUpModule  # noqa: F401
@@ -405,7 +405,7 @@ class Nodes(Ends):
         self.assertTrue(named)
 
     def test_clients_with_and_without_it_follow_the_ports_that_are_theirs(self):
-        cluster = self.cluster()
+        cluster = self.cluster(0, *AUTO_SPLIT)
         ports = {}
         for _ in range(3):
             port = steady_port()
