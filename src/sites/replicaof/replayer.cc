@@ -23,6 +23,11 @@ constexpr uint64_t kBytesPerCheckpoint = uint64_t{4} << 20;
 
 constexpr size_t kHeldMessageBytesMax = size_t{4} << 20;
 
+bool is_message(CommandFeed::Words words) {
+  return words.size() == 3 &&
+         (command::is(words.front(), "PUBLISH") || command::is(words.front(), "SPUBLISH"));
+}
+
 size_t held_bytes(const PubSub::Message& message) {
   return sizeof(message) + message.channel.size() + message.text.size();
 }
@@ -194,6 +199,11 @@ void Replayer::play() {
     release_messages();
     if (message_bytes_ > kHeldMessageBytesMax) break;
     if (!reader_->commands().empty()) {
+      // A transaction's message leaves with its commit, and must not overtake those that are held.
+      if (!messages_.empty() && feed_.is_within_transaction() &&
+          is_message(reader_->arguments(reader_->commands().front()))) {
+        break;
+      }
       play_command();
       continue;
     }
@@ -209,8 +219,7 @@ void Replayer::play() {
 
 bool Replayer::hold_message(CommandFeed::Words words) {
   const bool is_sharded = command::is(words.front(), "SPUBLISH");
-  if (words.size() != 3 || (!is_sharded && !command::is(words.front(), "PUBLISH")) ||
-      feed_.is_within_transaction() ||
+  if (!is_message(words) || feed_.is_within_transaction() ||
       QUORIS_PLANTED("messages: one overtakes its write at a standby")) {
     return false;
   }
