@@ -287,7 +287,7 @@ class ThreeNodes(Pools):
 
 class Failures(Pools, ClusterTest):
     def test_nodes_that_return_or_join_catch_up(self):
-        cluster = self.cluster(3, *ARGUMENTS)
+        cluster = self.cluster(3, *ARGUMENTS, "--pubsub-disconnect-on-loss", "no")
         first, second, third = cluster.nodes
         flushed = first.call("SCRIPT", "LOAD", "return 'flushed'")
         self.subscriber(first, "news")

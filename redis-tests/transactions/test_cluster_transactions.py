@@ -227,7 +227,8 @@ class ThreeNodes(SharedCluster):
 
     def test_min_replicas_to_write_of_one_primary_refuses_the_whole_transaction(self):
         self.client.call("SET", self.a, 1)
-        self.configure("min-replicas-to-write", 3, [self.third])
+        self.addCleanup(self.third.call, "CONFIG", "SET", "min-replicas-to-write", 0)
+        self.third.call("CONFIG", "SET", "min-replicas-to-write", 3)
         self.assertIn(b"NOREPLICAS", run_multi(self.client, ("INCR", self.a), ("INCR", self.b)).raw)
         self.assertIn(b"NOREPLICAS", self.client.raw("RENAME", self.a, self.b))
         self.assertEqual(run_multi(self.client, ("GET", self.a), ("GET", self.b)).plain(),
