@@ -103,7 +103,7 @@ class Sentinels(Ends):
         return sorted(cluster.up, key=lambda node: node.port != int(port))
 
     def test_subscribers_hear_that_their_master_is_gone(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, "--pubsub-disconnect-on-loss", "no")
         killed, *others = self.master_first(cluster)
         subscribers = [self.subscribe(node) for node in others]
         killed.kill()

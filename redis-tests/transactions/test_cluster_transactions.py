@@ -336,7 +336,7 @@ class NodeDown(ClusterTest):
     SHAPE = SHARDED
 
     def test_a_script_that_only_publishes_is_not_repeated_after_a_failover(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, "--pubsub-disconnect-on-loss", "no")
         cluster.wait_takes_transactions()
         sequencer = cluster.sequencer()
         entrance, third = cluster.others(sequencer)
