@@ -213,7 +213,10 @@ class Faults(Restoring):
     def test_restart_resync_join_and_backup(self):
         first, _, third = self.nodes.nodes
         first.call("SET", "a", "1")
-        first.call("FLUSHALL")
+        with first.client() as client:
+            # In strict order a flush is a transaction, whose records need format 4.
+            client.call("CONSISTENCY", "ORDER", "RELAXED")
+            client.call("FLUSHALL")
         self.assertEqual([value_format(node) for node in self.nodes.nodes], [1, 1, 1])
         fill(first, "old")
         third.call("SAVE")
