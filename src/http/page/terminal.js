@@ -210,8 +210,12 @@ async function execute(words) {
   return replyText(await runTyped([words]), name);
 }
 
-/** A line runs in the database and at the level that were chosen when it was typed. */
-function lockFields() {
+/**
+ * Locks the fields while lines wait, so that each runs in the database for which it was typed.
+ * @param {number} change
+ */
+function countUnanswered(change) {
+  terminal.unanswered += change;
   const isLocked = terminal.unanswered > 0 || terminal.transaction !== null;
   $("cli-database").disabled = isLocked;
   $("cli-level").disabled = isLocked;
@@ -233,8 +237,6 @@ async function answerLine(line, entry) {
     put(output, `(error) ${messageOf(error)}`);
   }
   $("cli-entries").scrollTop = $("cli-entries").scrollHeight;
-  terminal.unanswered -= 1;
-  lockFields();
 }
 
 $("cli-form").addEventListener("submit", (/** @type {Event} */ event) => {
@@ -250,9 +252,8 @@ $("cli-form").addEventListener("submit", (/** @type {Event} */ event) => {
   put(entry.querySelector("code"), visible(line, 2000));
   entries.scrollTop = entries.scrollHeight;
   put($("cli-note"), "");
-  terminal.unanswered += 1;
-  lockFields();
-  terminal.last = terminal.last.then(() => answerLine(line, entry));
+  countUnanswered(1);
+  terminal.last = terminal.last.then(() => answerLine(line, entry)).then(() => countUnanswered(-1));
 });
 
 // The field would join the lines, and so make the second command an argument of the first.
