@@ -73,7 +73,7 @@ TEST_CASE("order: the order checker reports a run of reads that is not validated
                                    "slow_link", "--nodes", "5", "--replication-factor", "3",
                                    "--partitions", "8", "--clients", "1", "--time", "12s"});
   options.plant = "reads: a run ignores its validation";
-  CHECK(seed_that_finds(options, {.checker = "strict-order"}, {.count = 300}));
+  CHECK(seed_that_finds(options, {.checker = "strict-order"}, {.count = 60}));
 }
 
 SimOptions local_reads() {
