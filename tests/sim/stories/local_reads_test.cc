@@ -118,7 +118,7 @@ TEST_CASE("local reads: reads with strict order never go back in time", "[sim][s
 
 TEST_CASE("local reads: a read is not older than the split read before it", "[sim][stories]") {
   tell("reads: a split read ignores changes that are newer than its barrier", [] {
-    Fixture f;
+    Fixture f(with_relaxed_order({.settings = {{"appendfsync", "everysec"}}}));
     return f.read_while_y_lags({"MGET x z", "GET y"}, [&] { f.write_y_then_x(); }) ==
            "new nil, new";
   });
@@ -126,7 +126,7 @@ TEST_CASE("local reads: a read is not older than the split read before it", "[si
 
 TEST_CASE("local reads: a split read shows a state that has existed", "[sim][stories]") {
   tell("reads: a split read ignores changes that are newer than its barrier", [] {
-    Fixture f;
+    Fixture f(with_relaxed_order({.settings = {{"appendfsync", "everysec"}}}));
     return f.read_while_y_lags({"MGET x y"}, [&] { f.write_y_then_x(); }) == "new new";
   });
 }
@@ -277,7 +277,7 @@ TEST_CASE("local reads: a read sees a transaction that is answered but not appli
 
 TEST_CASE("local reads: a split read never shows half of a transaction", "[sim][stories]") {
   tell("reads: a split read ignores changes that are newer than its barrier", [] {
-    Fixture f;
+    Fixture f(with_relaxed_order({.settings = {{"appendfsync", "everysec"}}}));
     return f.read_while_y_lags({"MGET x y"}, [&] { f.writer.expect("MSET x new y new", "OK"); }) ==
            "new new";
   });
