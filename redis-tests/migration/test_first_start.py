@@ -89,6 +89,12 @@ class FirstStart(unittest.TestCase):
         self.check_refused("truncated", *AOF, "--aof-load-truncated", "no")
         self.assertIn("unfinished write", self.check_loads(expected, *AOF).output())
 
+    def test_a_dump_that_ended_after_the_last_write_needs_appendonly(self):
+        expected = self.leave_files(*AOF)
+        os.utime(self.folder / "dump.rdb")
+        self.check_refused("Set appendonly")
+        self.check_loads(expected, *AOF)
+
     def test_a_start_that_ends_before_the_manifest_is_repeated(self):
         expected = self.leave_files()
         # The log can't be created, so the start ends after the snapshot, as it might in a crash.

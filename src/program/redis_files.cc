@@ -14,6 +14,7 @@
 #include "base/join_strings.h"
 #include "base/left_out.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "cluster/control/identity/set_aside.h"
 #include "net/event_loop.h"
 #include "net/files.h"
@@ -24,6 +25,7 @@
 #include "persistence/record_file.h"
 #include "persistence/segment.h"
 #include "persistence/snapshot_writer.h"
+#include "rdb/file_reader.h"
 #include "server/settings/client_port.h"
 #include "tools/import/command_log.h"
 #include "tools/import/inputs.h"
@@ -99,6 +101,23 @@ Error refusal(const server::Settings& settings, const std::string& path, std::st
 
 // --- reading -------------------------------------------------------------------------------------
 
+// Returns the second in which Redis began to write the dump, or nothing if the dump doesn't say.
+std::optional<int64_t> dump_began_s(std::string_view dump) {
+  constexpr char kFieldCode = '\xfa';
+  if (!rdb::is_file(dump) || dump.size() < rdb::kFileHeaderBytes) return std::nullopt;
+  dump.remove_prefix(rdb::kFileHeaderBytes);
+  ByteArena bytes;
+  while (dump.starts_with(kFieldCode)) {
+    rdb::ByteReader reader(dump.substr(1));
+    const bool is_time = rdb::read_string(reader, bytes) == "ctime";
+    const std::string_view value = rdb::read_string(reader, bytes);
+    if (!reader.is_good()) break;
+    if (is_time) return parse_int64(value);
+    dump = reader.rest();
+  }
+  return std::nullopt;
+}
+
 class RedisData {
  public:
   RedisData(const server::Settings& settings, Breathe breathe)
@@ -143,8 +162,15 @@ class RedisData {
     Result<importing::Inputs> inputs = open(path);
     if (inputs && !is_given && !files.dump.empty() && path != files.dump &&
         net::modified_ns(inputs->files.back().name) <= net::modified_ns(files.dump)) {
+      const int64_t logged_s =
+          net::modified_ns(inputs->files.back().name) / static_cast<int64_t>(kNsPerSecond);
       path = files.dump;
       inputs = open(path);
+      // A dump lacks the writes that were made while it was written.
+      if (inputs && logged_s >= dump_began_s(inputs->files.front().bytes).value_or(0)) {
+        return Error{Errc::invalid_argument,
+                     "the AOF beside it may have later writes. Set appendonly as Redis had it"};
+      }
     }
     if (!inputs) return inputs.error();
     for (const importing::Input& input : inputs->files) {
