@@ -1,6 +1,8 @@
 """A rolling restart with other flags changes the cluster, or shows as a condition."""
 
+import pathlib
 import re
+import tempfile
 import unittest
 
 from support.cluster import AUTO_SPLIT, FORM_S, JOIN_S, values_of
@@ -59,6 +61,29 @@ class DeclaredSettings(FollowingTest):
         self.assertEqual(values_of(cluster.nodes, "auto-split"), ["yes"] * 3)
         self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
         self.assertIn("setting-overridden", first.ask("INFO", "conditions"))
+
+    def test_a_saved_acl_file_undoes_no_later_command(self):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "users.acl")
+        file.write_text("user default on nopass ~* &* +@all\n")
+        cluster = self.cluster(0)
+        node = cluster.add()
+        node.begin("--aclfile", str(file))
+        cluster.wait_agreed(1, FORM_S)
+        node.call("SET", "formed", "1")
+        for command in ("SETUSER gone on >a", "SETUSER shop on >a", "SAVE", "DELUSER gone",
+                        "SETUSER shop resetpass >b"):
+            node.call("ACL", *command.split())
+        file.write_text(file.read_text() + "user added on >a\n")
+        self.restart(cluster, node, "--aclfile", str(file))
+
+        def works(*login):
+            with Client((node.host, node.port)) as client:
+                return not client.ask("AUTH", *login).is_error
+
+        cluster.wait(lambda: works("added", "a"), "the edit applies", JOIN_S)
+        self.wait_pending(cluster, False)
+        self.assertEqual([works("gone", "a"), works("shop", "a"), works("shop", "b")],
+                         [False, False, True])
 
     def test_a_deleted_user_line_is_applied_and_a_deleted_setting_is_reported(self):
         cluster = self.cluster(0)

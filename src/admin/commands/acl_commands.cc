@@ -17,6 +17,7 @@
 #include "config/stored_users.h"
 #include "server/exec/node_context.h"
 #include "server/runtime/random_hex.h"
+#include "view/map_changes.h"
 
 namespace quoris::server {
 namespace {
@@ -234,9 +235,18 @@ void handle_acl_save(NodeContext& context) {
     const bool is_in_cluster = node.runtime.cluster() != nullptr;
     return context.reply().error(is_in_cluster ? errors::kUsersAreInMap : errors::kNoAclFile);
   }
+  const bool is_member = node.runtime.cluster() != nullptr && node.runtime.cluster()->is_member();
+  if (is_member && !context.may_block()) return context.reply().error(errors::kNotInMulti);
   std::string text;
   for (const auto& [name, user] : node.exec.rights().users()) text += access::line_of(*user) + '\n';
   const Status written = node.runtime.edge().replace_file(path, text);
+  if (written && is_member) {
+    const ChangeStep record =
+        [&node, saved = node.exec.rights().lines()](const topology::ClusterMap& map) {
+          return record_saved_users(map, node.runtime.values().users, saved);
+        };
+    if (record(node.runtime.cluster()->map())) return change_map(context, {record});
+  }
   if (written) {
     if (node.stored_users != nullptr) node.stored_users->note_acl_file(node.exec.rights().lines());
     if (store_users(context)) context.reply().ok();

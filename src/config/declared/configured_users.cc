@@ -103,6 +103,23 @@ std::vector<topology::SetSetting> record_loaded_users(const ClusterMap& map,
           set_key(kConfiguredLinesSetting, users.lines)};
 }
 
+std::optional<topology::MapChange> record_saved_users(const ClusterMap& map,
+                                                      std::span<const std::string> own_users,
+                                                      std::span<const std::string> saved) {
+  if (!topology::supports(map, topology::Feature::adopted_users)) return std::nullopt;
+  // Other members may still have the earlier lines, so those stay unless there is no room.
+  const std::string earlier = last_configured(map, own_users).lines;
+  const std::string added = access::configured_users_of(saved).lines;
+  std::string tags = added;
+  for (size_t at = 0; at < earlier.size(); at += access::kTagBytes) {
+    const std::string_view tag = std::string_view(earlier).substr(at, access::kTagBytes);
+    if (added.find(tag) == std::string::npos) tags += tag;
+  }
+  tags.resize(std::min<size_t>(tags.size(), MapUsers::kUsersMax * access::kTagBytes));
+  if (tags == earlier) return std::nullopt;
+  return replace_key(map, kConfiguredLinesSetting, tags);
+}
+
 access::UserEdit pending_user_edit(const ClusterMap& map, std::span<const std::string> own_users) {
   // While the map has no users, each node uses its own.
   if (!map.has(topology::kUsersSetting) || !is_new(map, own_users)) return {};

@@ -3,6 +3,7 @@
 // that this node was started with. Pure.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -19,6 +20,11 @@ namespace quoris::server {
 // Returns the changes that record the lines of a file which ACL LOAD has applied.
 [[nodiscard]] std::vector<topology::SetSetting> record_loaded_users(
     const topology::ClusterMap& map, std::span<const std::string> lines);
+
+// Returns the change, if any, after which the lines that ACL SAVE has written count as no edit.
+[[nodiscard]] std::optional<topology::MapChange> record_saved_users(
+    const topology::ClusterMap& map, std::span<const std::string> own_users,
+    std::span<const std::string> saved);
 
 // Returns what changes once all members have these users.
 [[nodiscard]] access::UserEdit pending_user_edit(const topology::ClusterMap& map,
