@@ -55,7 +55,7 @@ struct Identity {
   // their fsync. The second is set from a power cut in that state until an operator knows of it.
   bool defers_fsync = false;
   bool has_possible_loss = false;
-  MarkIdentity end_mark{};             // of the file that the last start has used
+  MarkIdentity end_mark{};  // of the file that the last start has used
   // A disk that was trusted has lost its cache, and some replica has not been in sync since.
   bool is_unconfirmed = false;
 
