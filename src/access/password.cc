@@ -11,6 +11,8 @@
 namespace quoris::access {
 
 std::string hash_password(std::string_view password) {
+  // A node without users hashes only this, and OpenSSL's first use makes 2 MB resident.
+  if (password.empty()) return "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
   SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), digest.data());
   return fmt::format("{:02x}", fmt::join(digest, ""));
