@@ -79,6 +79,17 @@ class StoredUsers(unittest.TestCase):
         self.restart()
         self.assertEqual(self.logins("shop:a", "default:a", "default:b"), ["default:b"])
 
+    def test_a_restored_password_closes_a_node_that_was_rewritten_open(self):
+        self.start("requirepass a\n")
+        original = self.config.read_text()
+        with self.server.client() as client:
+            client.call("AUTH", "a")
+            client.call("CONFIG", "SET", "requirepass", "")
+            client.call("CONFIG", "REWRITE")
+        self.config.write_text(original)
+        self.restart()
+        self.assertEqual(self.logins("default:a", "default:any"), ["default:a"])
+
     def test_check_config_names_the_users_that_a_start_would_change(self):
         self.start("user old on >a\nuser app on >a\n")
         self.call("ACL SETUSER commanded")

@@ -144,10 +144,12 @@ void StoredUsers::note_acl_file(std::span<const std::string> lines) {
   is_outdated_ = is_outdated_ || has_file_;
 }
 
-// Flags and variables override the config file, so the next start may have either version.
+// Flags and variables override the config file, so the next start may have either version. But a
+// start with a password never leaves the node open.
 void StoredUsers::note_config_rewrite() {
   const SettingValues& values = node_.runtime.values();
-  passwords_ = passwords_.substr(0, access::kTagBytes) + access::tag_of(values.requirepass);
+  passwords_.resize(values.requirepass.empty() ? 0 : access::kTagBytes);
+  passwords_ += access::tag_of(values.requirepass);
   if (values.aclfile.empty()) {
     std::vector<std::string> lines = values.users;
     for (const std::vector<std::string>& words : node_.exec.rights().config_lines()) {
