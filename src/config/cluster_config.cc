@@ -153,7 +153,7 @@ void replace_config_entries(ContextOf<NodeView> context, const std::vector<std::
                  done(error);
                });
              });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): each std::function owns its closure
 
 // Returns an entry for each of Quoris's settings among the changes, or the error to reply with.
 Result<std::vector<ConfigEntry>> entries_for(NodeView& node,

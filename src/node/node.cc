@@ -352,6 +352,13 @@ void sample_rates(NodeStats& stats, uint64_t requests, uint64_t now_us) {
   stats.turn_cpu_rate.sample(stats.turn_cpu_ns / kNsPerUs, now_us);
 }
 
+void report_fsyncs(Runtime& runtime, const persistence::AppendLog* log) {
+  if (log == nullptr) return;
+  const persistence::LogFigures figures = log->figures();
+  runtime.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
+                                runtime.values().appendfsync == AppendFsync::always);
+}
+
 }  // namespace
 
 void Node::tick() {
@@ -376,11 +383,7 @@ void Node::tick() {
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
     runtime_.cluster()->set_keys(held_keys(modules_));
     room_reporter_.tick(modules_);
-    if (const persistence::AppendLog* const log = storage_.durability().log()) {
-      const persistence::LogFigures figures = log->figures();
-      runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
-                                     runtime_.values().appendfsync == AppendFsync::always);
-    }
+    report_fsyncs(runtime_, storage_.durability().log());
   }
   // Not by the wall clock: where that jumps back, snapshots and the version ceiling would wait.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
