@@ -43,7 +43,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: the cluster is forming. Start the nodes missing from `NODES`, or lower `bootstrap-expect`.
+            {{ $labels.instance }}: the cluster is forming. Start the nodes missing from `NODES`, or set `bootstrap-expect` to the number of nodes.
       - alert: QuorisLoading
         expr: >-
           quoris_condition{name="loading"}
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: files of a running node were deleted. Keep the node running until it has rewritten them from memory. If the data directory itself is gone, create it again.
+            {{ $labels.instance }}: files of a running node were deleted or damaged. Keep the node running until it has rewritten them from memory. If the data directory itself is gone, create it again.
       - alert: QuorisSnapshotFailing
         expr: >-
           quoris_condition{name="snapshot-failed"}
@@ -116,6 +116,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: this node cannot reach a majority of the cluster. Start the missing nodes, or repair the network. If they are lost for good, keep this node's disk, and run `quoris recover` on one survivor.
+      - alert: QuorisClocksDisagree
+        expr: >-
+          quoris_condition{name="clocks-disagree"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the cluster has no time, because no majority of the clocks is within 10 s. Set the clocks, and check NTP. The nodes need no restart.
       - alert: QuorisNoLease
         expr: >-
           quoris_condition{name="no-lease"}
@@ -180,6 +188,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: an FT.ALTER was withdrawn in the last hour, because its fields did not fit. Add memory or delete keys, and send the command again.
+      - alert: QuorisValueDisputed
+        expr: >-
+          quoris_condition{name="value-disputed"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the replicas of a key differ, and a refill may have spread the corrupt value. Replace or delete the key that the primary's log names, and check the RAM.
       - alert: QuorisNewcomerWaiting
         expr: >-
           quoris_condition{name="newcomer-waiting"}
@@ -243,7 +259,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: this standby is empty, and has not synced with its source yet. Check the source's address and `masterauth`.
+            {{ $labels.instance }}: reads get -LOADING, because this standby has not synced with its source yet. Check the source's address and `masterauth`.
       - alert: QuorisStandbyStale
         expr: >-
           quoris_condition{name="standby-stale"}
@@ -316,7 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Acknowledged writes may have been lost with most of their replicas. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
+            Acknowledged writes may have been lost with most of their replicas, or in a power cut without `appendfsync always`. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
       - alert: QuorisHealBlocked
         expr: >-
           max by (job) (quoris_condition{name="heal-blocked"})
@@ -516,14 +532,6 @@ groups:
         annotations:
           summary: >-
             A configured setting is not in effect yet. Configure the same value on all nodes, or set it by command, such as `CLUSTER CONFIG SET`.
-      - alert: QuorisUserUndeclared
-        expr: >-
-          max by (job) (quoris_condition{name="user-undeclared"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: >-
-            A user that was deleted from the configuration still exists. Run `ACL DELUSER name`, or `ACL SETUSER name` to keep it.
       - alert: QuorisPasswordsDiffer
         expr: >-
           max by (job) (quoris_condition{name="passwords-differ"})
