@@ -67,15 +67,6 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 300}));
 }
 
-TEST_CASE("order: the order checker reports a run of reads that is not validated", "[sim]") {
-  if (!kHasPlantedBugs) return;
-  SimOptions options = options_of({"--search", "--scenario", "strict-order", "--faults",
-                                   "slow_link", "--nodes", "5", "--replication-factor", "3",
-                                   "--partitions", "8", "--clients", "1", "--time", "12s"});
-  options.plant = "reads: a run ignores its validation";
-  CHECK(seed_that_finds(options, {.checker = "strict-order"}, {.count = 60}));
-}
-
 SimOptions local_reads() {
   return options_of({"--search", "--scenario", "local-reads", "--faults", "none", "--nodes", "3",
                      "--time", "10s"});

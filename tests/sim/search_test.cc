@@ -119,9 +119,11 @@ TEST_CASE("search: the shipped shapes meet the scenarios, upgrades and splits", 
 }
 
 TEST_CASE("search: a swap that was acknowledged and skipped is found", "[sim]") {
-  check_fails_only_with({{"store: a swap of large databases is skipped"}},
-                        options_of({"--shared", "--time", "10s", "--partitions", "2", "--faults",
-                                    "kill", "--clients", "1", "--scenario", "swaps"}),
+  SimOptions options = options_of({"--shared", "--time", "10s", "--partitions", "2", "--faults",
+                                   "kill", "--clients", "1", "--scenario", "swaps"});
+  // In strict order, the sequencer rewrites the keys instead.
+  relax_order(options);
+  check_fails_only_with({{"store: a swap of large databases is skipped"}}, options,
                         {.checker = "swaps", .words = "the same database"});
 }
 
