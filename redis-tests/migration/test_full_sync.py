@@ -52,6 +52,8 @@ class InterruptedLoadTest(MovingTest, Restoring):
                     self.assertTrue(client.ask(*command).value.startswith(b"LOADING"))
             admin.call("ACL", "SETUSER", "default", "+psync")
         wait_until(lambda: info_of(node)["master_link_status"] == "up", "it syncs", PATIENCE_S)
+        with node.client() as client:
+            client.call("DBSIZE")  # waits until the end of the sync is in the log
         node.kill()
         self.assertIn(f"{KEYS + 1} keys", self.restore(node.folder, "--dry-run"))
 
