@@ -11,10 +11,15 @@
 namespace quoris::access {
 
 std::string hash_password(std::string_view password) {
-  // A node without users hashes only this, and OpenSSL's first use makes 2 MB resident.
-  if (password.empty()) return "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest = {};
-  SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), digest.data());
+  // SHA256() would load OpenSSL's providers, which makes 2 MB resident in every node.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  SHA256_CTX state = {};
+  SHA256_Init(&state);
+  SHA256_Update(&state, password.data(), password.size());
+  SHA256_Final(digest.data(), &state);
+#pragma GCC diagnostic pop
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
