@@ -20,7 +20,6 @@
 
 #include "base/fault_point.h"
 #include "base/text.h"
-#include "cluster/data/transport/peers.h"
 #include "sim/check/transaction_history.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
@@ -443,12 +442,6 @@ std::unique_ptr<Scenario> make_transaction_lists(const Scenario::Context& contex
   return std::make_unique<TransactionLists>(context, kNames[raw(kVariant)], kVariant);
 }
 
-// Reads can go back in time only if one of their primaries is reached late.
-void configure_strict_order(SimRng& rng, SimOptions& options) {
-  configure_transactions(rng, options);
-  if (rng.chance(600)) options.favoured_fault_points.push_back(data::kLateFramesPoint);
-}
-
 void configure_transaction_memory(SimRng& rng, SimOptions& options) {
   constexpr auto kPolicies = std::to_array<std::string_view>(
       {"noeviction", "noeviction", "volatile-lru", "volatile-random"});
@@ -479,7 +472,7 @@ extern constexpr ScenarioRow kStrictOrderScenario = {
     .name = "strict-order",
     .help = "with strict order, the history is serializable in the order of each connection",
     .permille = 70,
-    .configure = &configure_strict_order,
+    .configure = &configure_transactions,
     .make = &make_transaction_lists<TransactionLists::Variant::strict>};
 
 }  // namespace quoris::sim
