@@ -108,7 +108,7 @@ class Observer {
   // The machine is about to run that member from an older snapshot of its volume.
   virtual void on_restored(Machine& /*machine*/, NodeNumber /*node*/) {}
 
-  // That member's log may have lost its end at a power cut, with nothing left to show it.
+  // Called when a member's log may have lost its end at a power cut, without leaving evidence.
   virtual void on_log_shortened(NodeNumber /*node*/) {}
 
   // When it is asked for, and when it has ended.

@@ -175,7 +175,7 @@ class Replica {
 
   // --- copied values (resync/verification.h) ----------------------------------------------------
   // Returns the node from which a resync has copied values that no scrub pass has verified since.
-  // That is node 0 if there were several.
+  // Returns node 0 if the values came from several nodes.
   [[nodiscard]] std::optional<NodeNumber> copied_from() const { return copied_from_; }
 
   // Called at the start.

@@ -90,7 +90,7 @@ Status UsersLog::record(const Catalog& catalog, uint64_t history, uint64_t offse
                                      record);
 }
 
-// Of the entries before the oldest base, each existing user keeps its last.
+// Drops the entries before the oldest base, except the last one of each user that still exists.
 void UsersLog::prune(const Base& oldest) {
   std::set<std::string> seen;
   std::vector<Entry> kept;
