@@ -162,9 +162,10 @@ class OneNode(UndoTest):
         fill_with_types(self.client, 0, KEYS, "source")
         wanted = self.state()
         self.client.call("FLUSHALL")
-        for number in range(60):
+        for number in range(80):
             self.client.call("SET", "busy", b"%d" % (number % 10) * 1_000_000)
-            if number == 35:  # 24 MB follow, which exceed the limit
+            # 44 MB follow. They exceed the limit also without the open segment, which is exempt.
+            if number == 35:
                 lost = moment()
         for _ in range(2):
             wait_until(lambda: not self.client.ask("SAVE").is_error, "no other snapshot runs", 30)

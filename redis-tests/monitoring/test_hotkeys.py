@@ -1,10 +1,12 @@
 """HOTKEYS, and redis-cli's --hotkeys, --bigkeys and --memkeys: on one node, and by any of three."""
 
+import re
 import subprocess
 import unittest
+from functools import partial
 
 from support.cluster import SHARDED, Cluster, ClusterTest
-from support.harness import PEERS, ServerTest, need_oracle, quoris_is_oracle
+from support.harness import PEERS, ServerTest, need_oracle, quoris_is_oracle, wait_until
 
 
 def setUpModule():
@@ -71,21 +73,26 @@ class HotKeysOfACluster(ClusterTest):
 
     def test_redis_cli_finds_keys_by_any_node(self):
         first = self.shared.nodes[0]
-        first.ask("SET", "large", "x" * 5000)
-        for number in range(100):
-            first.ask("SET", f"small:{number}", "x")
+        # The policy comes first: as in Redis, an older key's LRU clock reads as any frequency.
         for node in self.shared.nodes:
             self.assertEqual(node.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), "OK")
         self.addCleanup(first.ask, "CONFIG", "SET", "maxmemory-policy", "noeviction")
-        # OBJECT FREQ runs at the primary, which learns of a replica's reads up to a second later.
-        with self.shared.primary_of("small:7").client() as client:
-            use(client, 2000, "GET", "small:7")
+        first.ask("SET", "large", "x" * 5000)
+        for number in range(100):
+            first.ask("SET", f"small:{number}", "x")
+
+        # OBJECT FREQ runs at the primary, which may change, and learns of other nodes' reads late.
+        def finds_the_busy_key(node):
+            with self.shared.primary_of("small:7").client() as client:
+                use(client, 2000, "GET", "small:7")
+            return re.search(r'hot key found with counter: \d\d+\tkeyname: "small:7"',
+                             self.redis_cli(node, "--hotkeys"))
+
         for node in self.shared.nodes:
             self.assertIn("Biggest string found '\"large\"' has 5000 bytes",
                           self.redis_cli(node, "--bigkeys"))
             self.assertIn("Biggest string found '\"large\"' has", self.redis_cli(node, "--memkeys"))
-            self.assertRegex(self.redis_cli(node, "--hotkeys"),
-                             r'hot key found with counter: \d+\tkeyname: "small:7"')
+            wait_until(partial(finds_the_busy_key, node), "redis-cli finds the busy key", 30)
 
 
 class Sharded(HotKeysOfACluster):
