@@ -2,6 +2,7 @@
 
 import os
 import socket
+import time
 
 from support.cluster import ClusterTest
 from support.datasets.contents import contents
@@ -10,6 +11,7 @@ from support.harness import ORACLE, Server, need_oracle, start_quoris, wait_unti
 from support.resp import encode
 
 PATIENCE_S = 30
+EVICTION_CHECK_S = 5
 
 
 def call(server, *words):
@@ -32,13 +34,24 @@ def follow(follower, source, *options):
     wait_for_link(follower)
 
 
+def is_cache(server):
+    return info_of(server, "memory")["maxmemory_policy"] != "noeviction"
+
+
 def catch_up(follower, source):
     """Writes the key `token` at the source, and waits until the follower has it."""
     token = os.urandom(8).hex().encode()
     with source.client() as writer, follower.client() as reader:
         wait_until(lambda: not writer.ask("SET", "token", token).is_error, "a write", PATIENCE_S)
-        wait_until(lambda: reader.ask("GET", "token").value == token, "the follower catches up",
-                   PATIENCE_S)
+        check_at = time.monotonic() + EVICTION_CHECK_S
+
+        def has_arrived():
+            # LRU counts whole seconds, so a full cache may evict the newest key.
+            if time.monotonic() > check_at and is_cache(source):
+                writer.ask("SET", "token", token, "NX")
+            return reader.ask("GET", "token").value == token
+
+        wait_until(has_arrived, "the follower catches up", PATIENCE_S)
 
 
 class RawFollower:
