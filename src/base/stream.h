@@ -37,6 +37,9 @@ class Stream {
   // Bytes of data among them: tells whether a slow reader makes progress.
   [[nodiscard]] virtual size_t unsent() const = 0;
 
+  // Bytes that the kernel has taken and not yet delivered. This costs a system call.
+  [[nodiscard]] virtual size_t send_queue() const { return 0; }
+
   // Stops and starts the reading of requests: a session that must not be served now.
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;

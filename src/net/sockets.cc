@@ -3,10 +3,12 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <grp.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -178,6 +180,11 @@ Result<FileDescriptor> listen_unix(const UnixListenOptions& options) {
 bool has_hung_up(int socket) {
   pollfd watched{.fd = socket, .events = POLLRDHUP, .revents = 0};
   return poll(&watched, 1, 0) > 0;
+}
+
+size_t send_queue_bytes(int socket) {
+  int bytes = 0;
+  return ioctl(socket, SIOCOUTQ, &bytes) == 0 && bytes > 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 }  // namespace quoris::net

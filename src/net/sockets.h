@@ -4,6 +4,7 @@
 // connection it accepts, which saves five system calls per connection.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -47,5 +48,9 @@ struct UnixListenOptions {
 
 // Returns true if the peer sends nothing more. Reads nothing, and doesn't wait.
 [[nodiscard]] bool has_hung_up(int socket);
+
+// Returns the size of the kernel's send queue: the bytes that a TCP peer has not acknowledged, or
+// the buffers that the peer of a unix socket has not read. Returns 0 after an error.
+[[nodiscard]] size_t send_queue_bytes(int socket);
 
 }  // namespace quoris::net

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "net/os_error.h"
 #include "net/socket_dialog.h"
+#include "net/sockets.h"
 
 namespace quoris::net {
 
@@ -360,6 +361,8 @@ size_t UvStream::unsent() const {
   if (queue_ == nullptr) return 0;
   return queue_->chain.size() - queue_->in_flight + uv_stream_get_write_queue_size(socket());
 }
+
+size_t UvStream::send_queue() const { return send_queue_bytes(descriptor()); }
 
 // Addresses.
 

@@ -78,6 +78,7 @@ class UvStream final : public Stream, private Deferred {
   [[nodiscard]] bool is_unix() const override { return unix_; }
 
   [[nodiscard]] size_t unsent() const override;
+  [[nodiscard]] size_t send_queue() const override;
 
   [[nodiscard]] std::unique_ptr<Dialog> begin_dialog() override;
   void leave_to_copy() override;

@@ -83,6 +83,9 @@ class TlsStream final : public Stream, public ConnectHandler {
   void write(ByteChain&& bytes) override;
   [[nodiscard]] size_t pending() const override;
   [[nodiscard]] size_t unsent() const override;
+
+  [[nodiscard]] size_t send_queue() const override { return inner_->send_queue(); }
+
   void pause_reading() override;
   void resume_reading() override;
   void read_now() override;
