@@ -44,6 +44,10 @@ class Stream {
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;
 
+  // Returns true if the peer has ended its input, even if some of it is unread. This costs a system
+  // call.
+  [[nodiscard]] virtual bool has_hung_up() const { return false; }
+
   // Reads what has come without waiting for the loop, which a long command holds.
   virtual void read_now() {}
 

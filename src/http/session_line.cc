@@ -55,6 +55,10 @@ class SessionLine::End final : public Stream {
     if (line_ != nullptr) line_->on_news_();
   }
 
+  [[nodiscard]] bool has_hung_up() const override {
+    return line_ == nullptr || line_->outside_.has_hung_up();
+  }
+
   void read_now() override {
     if (line_ != nullptr) line_->pump();
   }

@@ -208,6 +208,8 @@ void UvStream::resume_reading() {
   start_reading();
 }
 
+bool UvStream::has_hung_up() const { return net::has_hung_up(descriptor()); }
+
 void UvStream::read_now() {
   if (!reading_) return;
   const std::span<char> room = next_read_buffer();

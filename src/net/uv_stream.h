@@ -67,6 +67,7 @@ class UvStream final : public Stream, private Deferred {
   [[nodiscard]] size_t pending() const override;
   void pause_reading() override;
   void resume_reading() override;
+  [[nodiscard]] bool has_hung_up() const override;
   void read_now() override;
   void close_after_write() override;
   void half_close() override;

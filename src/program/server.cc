@@ -20,7 +20,6 @@
 #include "monitoring/readiness.h"
 #include "net/crash_report.h"
 #include "net/files.h"
-#include "net/sockets.h"
 #include "persistence/manifest.h"
 #include "program/redis_files.h"
 #include "program/standalone_files.h"
@@ -131,10 +130,6 @@ void Server::on_serving() {
 }
 
 void Server::accept_now() { ports_->accept_ready(); }
-
-bool Server::has_hung_up(const Stream& stream) const {
-  return net::has_hung_up(stream.descriptor());
-}
 
 void Server::end_at_once() { std::_Exit(EXIT_SUCCESS); }
 

@@ -71,7 +71,6 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   }
 
   void accept_now() override;
-  [[nodiscard]] bool has_hung_up(const Stream& stream) const override;
   void end_at_once() override;
   [[nodiscard]] Result<bool> begin_copy(const Stream& stream) override;
 

@@ -96,6 +96,8 @@ class TlsStream final : public Stream, public ConnectHandler {
 
   [[nodiscard]] std::string local_address() const override { return inner_->local_address(); }
 
+  [[nodiscard]] bool has_hung_up() const override { return inner_->has_hung_up(); }
+
   [[nodiscard]] int descriptor() const override { return inner_->descriptor(); }
 
   [[nodiscard]] bool is_local() const override { return inner_->is_local(); }

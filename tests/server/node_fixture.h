@@ -32,6 +32,7 @@ class MemoryStream final : public Stream {
     std::string received;
     size_t stuck = 0;            // bytes that "the socket" has not taken
     bool takes_nothing = false;  // a slow reader
+    bool has_hung_up = false;    // behind input that the session has not taken
     bool reading = true;
     bool closed_after_write = false;
     bool destroyed = false;
@@ -63,6 +64,8 @@ class MemoryStream final : public Stream {
   [[nodiscard]] size_t pending() const override { return record_->stuck; }
 
   [[nodiscard]] size_t unsent() const override { return record_->stuck; }
+
+  [[nodiscard]] bool has_hung_up() const override { return record_->has_hung_up; }
 
   void pause_reading() override { record_->reading = false; }
 

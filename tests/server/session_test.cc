@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::session_test {
@@ -237,21 +238,55 @@ TEST_CASE("session: what was sent behind a wait that ends in the same turn is no
   CHECK(waiting.received() == "+OK\r\n+OK\r\n+PONG\r\n");
 }
 
-TEST_CASE("session: a client whose commands wait is read on, up to the limit of its query buffer",
-          "[server]") {
+// Sends a long pipeline, until the session takes no more. Returns the rest.
+std::string fill_share(TestNode& node, TestClient& client) {
+  std::string requests;
+  const std::string request = TestClient::request_of({"RPUSH", "load", std::string(10'000, 'x')});
+  for (int i = 0; i < 200; ++i) requests += request;
+  while (const size_t taken = client.send_some(requests)) {
+    requests.erase(0, taken);
+    node.turn();
+  }
+  client.stream().reading = false;
+  return requests;
+}
+
+TEST_CASE("session: a held client is not read beyond its share, and loses nothing", "[server]") {
   TestNode node;
-  REQUIRE(node.set("client-query-buffer-limit", "4mb"));
-  TestClient waiting = node.connect();
-  waiting.ask({"WAIT", "1", "0"});
-  const std::string megabyte =
-      "*2\r\n$4\r\nECHO\r\n$1000000\r\n" + std::string(1'000'000, 'x') + "\r\n";
-  waiting.send_all(megabyte + "PING\r\n");
-  CHECK(waiting.received().empty());
-  CHECK_FALSE(waiting.stream().destroyed);
-  for (int i = 0; i < 8; ++i) waiting.send_all(megabyte);
-  CHECK(waiting.stream().destroyed);
-  CHECK(node.node().runtime().stats().query_buffer_limit_disconnections == 1);
-  CHECK(node.node().connections().clients().blocked_count() == 0);
+  REQUIRE(node.set("client-query-buffer-limit", "1mb"));
+  TestClient held = node.connect();
+  TestClient other = node.connect();
+  const std::string hold = GENERATE("CLIENT PAUSE 3000 WRITE", "BLPOP jobs 3", "WAIT 1 3000");
+  CAPTURE(hold);
+  held.send_all(hold + "\r\n");
+  const std::string rest = fill_share(node, held);
+  for (int i = 0; i < 20; ++i) node.advance_ms(100);
+  REQUIRE_FALSE(held.stream().destroyed);
+  CHECK_FALSE(held.stream().reading);
+  CHECK(held.session().reader().buffered() < 2 * Session::kReadPerTurnMax);
+  node.advance_ms(1'100);
+  CHECK(held.stream().reading);
+  held.send_all(rest);
+  CHECK(other.ask({"LLEN", "load"}) == ":200\r\n");
+}
+
+TEST_CASE("session: a held client's hang-up is noticed behind its unread input", "[server]") {
+  fails_with("server: a hang-up behind unread input goes unnoticed");
+  TestNode node;
+  TestClient worker = node.connect();
+  TestClient other = node.connect();
+  worker.ask({"BLPOP", "jobs", "0"});
+  const std::string rest = fill_share(node, worker);
+  worker.stream().has_hung_up = true;
+  other.ask({"RPUSH", "jobs", "a"});
+  REQUIRE(other.ask({"LLEN", "jobs"}) == ":1\r\n");
+  for (int i = 0; i < 12; ++i) node.advance_ms(100);
+  REQUIRE(worker.stream().reading);
+  worker.send_all(rest);
+  worker.end_input();
+  node.turn();
+  CHECK(worker.stream().closed_after_write);
+  CHECK(other.ask({"EXISTS", "load"}) == ":0\r\n");
 }
 
 TEST_CASE("session: behind a protocol error input is dropped, also while a command waits",

@@ -179,6 +179,8 @@ void Clients::tick() {
 void Clients::check(Session& session) {
   if (session.closes_now()) return;
   connections_.replies().check_limit(session);
+  // A client that is not read may have hung up, and no event tells of that.
+  if (session.has_stopped_reading()) connections_.replies().mark(session);
   connections_.client_memory().count(session);
   LastingStats& stats = runtime_.stats().lasting;
   const int64_t now_s = runtime_.now_us() / 1'000'000;

@@ -35,18 +35,32 @@ Session::~Session() = default;
 
 Runtime& Session::runtime() const { return connections_.runtime_; }
 
+bool Session::awaits_pop() const {
+  return (awaits_requests || output_.is_on_hold) &&
+         (awaits_replicas || (last_command != nullptr && last_command->has(command::blocking)));
+}
+
+// The users of an inner client limit its buffers themselves.
+bool Session::is_held() const {
+  return (is_blocked() || (postponed_ && !connections_.client_pause().is_brief()) ||
+          awaits_pop()) &&
+         !is_inner;
+}
+
+bool Session::has_left_unread() const {
+  return is_held() && fills_its_share(reader_.buffered()) && stream_->has_hung_up() &&
+         !QUORIS_PLANTED("server: a hang-up behind unread input goes unnoticed");
+}
+
 bool Session::has_backlog() const {
-  // Only reading shows that a client has hung up while its blocking command is under way.
-  const bool may_block =
-      awaits_replicas || (last_command != nullptr && last_command->has(command::blocking));
-  const bool awaits_pop =
-      (awaits_requests || output_.is_on_hold) && may_block && reader_.buffered() < kReadPerTurnMax;
   if (output_.is_held && connections_.storage_.durability().is_log_over_budget()) return true;
-  const bool waits_briefly =
-      awaits_barrier || (postponed_ && connections_.client_pause().is_brief() &&
-                         !QUORIS_PLANTED("split: a held client's input is read without limit"));
-  return progress.is_behind || (waits_briefly && fills_its_share(reader_.buffered())) ||
-         ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop);
+  if (progress.is_behind) return true;
+  if ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop()) return true;
+  // Reading up to the share shows most hang-ups at once.
+  const bool waits = awaits_barrier || awaits_pop() || is_held() ||
+                     (postponed_ && connections_.client_pause().is_brief() &&
+                      !QUORIS_PLANTED("split: a held client's input is read without limit"));
+  return waits && fills_its_share(reader_.buffered()) && !has_left_unread();
 }
 
 // The more clients there are, the less each may read ahead of the commands that have run.

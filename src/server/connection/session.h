@@ -5,9 +5,8 @@
 // nothing: Dispatcher does, from CommandBatches::run.
 //
 // Limits: kReadPerTurnMax bytes are read in a turn, and none while commands of earlier turns are
-// still to run. The query buffer as a whole is bounded by client-query-buffer-limit, also while the
-// client's commands wait (BLPOP, CLIENT PAUSE): reading goes on, or nobody would notice that it has
-// left.
+// still to run. A client whose commands wait (BLPOP, CLIENT PAUSE) is read only up to its share.
+// If it hangs up then, the rest of its input is read, which the socket's buffer bounds.
 // Invariants: an idle session holds no buffers, and without transaction, watch or names it stays
 // below 1 KiB. A closing session executes nothing more. Destroyed by Clients only, never within
 // a call of its own stream.
@@ -326,7 +325,9 @@ class Session final : public StreamHandler, public Caller {
   bool is_dismissed = false;  // set by Dismissal, which then closes the connection
 
   // Its client may be gone, or it is about to be closed: nothing is taken from a key for it.
-  [[nodiscard]] bool is_leaving() const { return closing_ || input_ended_ || peer_gone_; }
+  [[nodiscard]] bool is_leaving() const {
+    return closing_ || input_ended_ || peer_gone_ || has_left_unread();
+  }
 
   // Returns true if the session must outlive its connection, because a command has not had all its
   // effects yet, or because commands that the client sent before it hung up can still run.
@@ -422,6 +423,12 @@ class Session final : public StreamHandler, public Caller {
   // Parses what `count` more bytes have brought.
   void parse(size_t count);
 
+  // Returns true if the session waits for other requests, one of which may be a blocking command.
+  [[nodiscard]] bool awaits_pop() const;
+  // Returns true if its commands wait for something that may never happen.
+  [[nodiscard]] bool is_held() const;
+  // Returns true if the client has hung up while it is held, behind input that is not being read.
+  [[nodiscard]] bool has_left_unread() const;
   // Returns true if commands of earlier turns have to run or end before more is read.
   [[nodiscard]] bool has_backlog() const;
   // Returns true if this many bytes are all that the session may read ahead of its commands.

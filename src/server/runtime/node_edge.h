@@ -51,9 +51,6 @@ class NodeEdge : public Breather {
   // A script holds the loop: accepts waiting connections, and serves the HTTP port.
   virtual void accept_now() {}
 
-  // Returns true if the stream's peer has ended its input, even if the loop has yet to notice.
-  [[nodiscard]] virtual bool has_hung_up(const Stream& /*stream*/) const { return false; }
-
   // SHUTDOWN NOSAVE while a script runs: ends the process on the spot. What the script has done is
   // in no log, so it never was.
   virtual void end_at_once() {}

@@ -40,6 +40,8 @@ class SimSocket final : public LoopSource, public std::enable_shared_from_this<S
 
   [[nodiscard]] size_t unsent() const { return queue_.size(); }
 
+  [[nodiscard]] bool has_hung_up() const { return input_ended_ || has_failed_; }
+
   void pause_reading() { reading_ = false; }
 
   void resume_reading();
@@ -131,6 +133,8 @@ class SimStream final : public Stream {
   [[nodiscard]] size_t pending() const override { return socket_->pending(); }
 
   [[nodiscard]] size_t unsent() const override { return socket_->unsent(); }
+
+  [[nodiscard]] bool has_hung_up() const override { return socket_->has_hung_up(); }
 
   void pause_reading() override { socket_->pause_reading(); }
 

@@ -300,7 +300,7 @@ bool Scripts::runs_long() const { return running_ != nullptr && running_->is_lon
 bool Scripts::has_client(std::string_view address) {
   return std::ranges::any_of(connections_.clients().all(), [&](Session* session) {
     return session->address() == address && !session->drops_output() &&
-           !runtime_.edge().has_hung_up(session->stream());
+           !session->stream().has_hung_up();
   });
 }
 
