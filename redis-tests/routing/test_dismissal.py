@@ -1,15 +1,33 @@
-"""How a node closes its clients' connections in a drill and at a site's demotion."""
+"""How a node closes its clients' connections in a stop, a drill and at a site's demotion."""
 
 import unittest
 
 from support.cluster import JOIN_S
 from support.fixtures.sentinel_port import start_with_sentinels
-from support.following import FollowingTest, follow
-from support.harness import quoris_is_oracle
+from support.following import PATIENCE_S, FollowingTest, follow
+from support.harness import quoris_is_oracle, wait_until
 
 
 @unittest.skipIf(quoris_is_oracle(), "Redis has no sentinel port")
 class Dismissal(FollowingTest):
+    def test_a_stop_delivers_the_replies_of_a_client_that_reads_late(self):
+        cluster = start_with_sentinels(self.addCleanup)
+        master = cluster.master()
+        other = cluster.others(master)[0]
+        page = b"x" * 500_000  # more than the client's socket takes, less than the node's
+        other.call("SET", "page", page)
+        client = self.enterContext(master.client())
+        client.send_raw(b"GET page\r\nINCR orders\r\n")
+        cluster.wait(lambda: other.ask("GET", "orders") == "1", "both have run", PATIENCE_S)
+        master.is_wanted = False
+        master.process.terminate()
+        wait_until(lambda: "to read their last replies" in master.output() or not master.running,
+                   "only the client is left", PATIENCE_S)
+        client.send("PING")  # a closed socket would answer with a reset
+        self.assertEqual([client.read().value for _ in range(2)], [page, 1])
+        self.assertEqual(client.read_to_end(), b"")
+        self.assertEqual(master.wait_for_the_end(PATIENCE_S), 0)
+
     def test_a_drill_answers_clients_before_it_is_announced(self):
         cluster = start_with_sentinels(self.addCleanup, password="own")
         master = cluster.master()

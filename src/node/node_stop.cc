@@ -162,8 +162,8 @@ void Node::end() {
   const Durability& durability = storage_.durability();
   const bool has_data = durability.directory() != nullptr && durability.is_ready();
   const bool disk_fails = durability.log() != nullptr && !durability.log()->accepts();
-  if (!has_data || disk_fails) return runtime_.stop_now(0);
-  seal();
+  if (has_data && !disk_fails) return seal();
+  connections_.clients().dismissal().await_delivery([this] { runtime_.stop_now(0); });
 }
 
 // The last fsync may be the first one to fail, and the log would retry it for ever.
@@ -191,7 +191,10 @@ void Node::seal() {
       storage_.durability().finish([this] {
         GraphCacheFile& graphs = storage_.durability().graph_cache();
         graphs.save();
-        graphs.when_saved([this] { runtime_.edge().stop(0); });
+        // Slow readers come last, so that nothing is lost if the process is killed meanwhile.
+        graphs.when_saved([this] {
+          connections_.clients().dismissal().await_delivery([this] { runtime_.edge().stop(0); });
+        });
       });
     };
     // The simulator delays the last fsync past the shortened deadline of Control::stop().

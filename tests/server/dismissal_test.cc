@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::dismissal_test {
@@ -127,6 +128,47 @@ TEST_CASE_METHOD(Dismissed, "dismissal: a client is closed once it stops reading
   run(20);
   CHECK(client.stream().destroyed);
   CHECK(progress() == Dismissal::Progress::done);
+}
+
+TEST_CASE("dismissal: a stop waits until the kernel has delivered the replies", "[server]") {
+  fails_with("dismissal: the kernel's send queue counts as delivered");
+  Dismissed f;
+  f.client.ask({"INCR", "n"});
+  f.client.stream().send_queue = 4;
+  f.node.node().shutdown({}, [] {});
+  f.run(10'000);
+  REQUIRE(f.node.edge().stopped_with == -1);
+  CHECK(f.progress() == Dismissal::Progress::answering);
+  CHECK_FALSE(f.client.stream().destroyed);
+  f.client.stream().send_queue = 0;
+  f.run(20);
+  CHECK(f.node.edge().stopped_with == 0);
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a reader that never finishes delays a stop by 30 s",
+                 "[server]") {
+  client.ask({"INCR", "n"});
+  client.stream().send_queue = 1'000;
+  node.node().shutdown({}, [] {});
+  for (int second = 0; second < 35; ++second) {
+    if (second <= 30) REQUIRE(node.edge().stopped_with == -1);
+    --client.stream().send_queue;
+    node.advance_ms(1'000);
+  }
+  CHECK(node.edge().stopped_with == 0);
+}
+
+TEST_CASE_METHOD(Dismissed, "dismissal: a stop awaits no subscriber or silent idle client",
+                 "[server]") {
+  other.ask({"SUBSCRIBE", "news"});
+  other.stream().send_queue = 1'000;
+  run(1'000);
+  node.node().shutdown({}, [] {});
+  run(1);
+  REQUIRE(is_closed());
+  client.stream().send_queue = 1;  // the end of the stream
+  run(500);
+  CHECK(node.edge().stopped_with == 0);
 }
 
 TEST_CASE_METHOD(Dismissed, "dismissal: a held client that hangs up runs nothing", "[server]") {

@@ -31,6 +31,7 @@ class MemoryStream final : public Stream {
   struct Record {
     std::string received;
     size_t stuck = 0;            // bytes that "the socket" has not taken
+    size_t send_queue = 0;       // bytes that it has taken, but not delivered
     bool takes_nothing = false;  // a slow reader
     bool has_hung_up = false;    // behind input that the session has not taken
     bool reading = true;
@@ -64,6 +65,8 @@ class MemoryStream final : public Stream {
   [[nodiscard]] size_t pending() const override { return record_->stuck; }
 
   [[nodiscard]] size_t unsent() const override { return record_->stuck; }
+
+  [[nodiscard]] size_t send_queue() const override { return record_->send_queue; }
 
   [[nodiscard]] bool has_hung_up() const override { return record_->has_hung_up; }
 

@@ -306,6 +306,7 @@ bool Clients::let_go() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns >= refuses_until_ns_) let_go_by_ns_ = now_ns + dismissal_->exit_wait_max_ns();
   refuses_until_ns_ = now_ns + kRefuseNs;
+  dismissal_->expect_exit();
   bool has_work = false;
   for (const auto& [id, session] : sessions_) {
     dismiss(*session);

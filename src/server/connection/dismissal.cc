@@ -36,10 +36,20 @@ constexpr uint64_t kCloseWaitNs = 250 * kNsPerMs;
 constexpr uint64_t kLingerMaxNs = 2 * kNsPerSecond;
 
 // A client that reads none of its replies for this long is closed. It would delay every handover.
+// It also bounds the wait for slow readers at the node's exit.
 constexpr uint64_t kUnreadMaxNs = 30 * kNsPerSecond;
 
 bool may_resend(const Session& session) {
   return !session.is_inner && !session.is_follower && !session.stream().is_http();
+}
+
+// A unix socket puts what is written straight into the peer's queue, where it outlasts a close.
+size_t undelivered_bytes(const Session& session) {
+  const Stream& stream = session.stream();
+  if (session.drops_output()) return 0;
+  if (stream.is_unix() || QUORIS_PLANTED("dismissal: the kernel's send queue counts as delivered"))
+    return stream.unsent();
+  return stream.unsent() + stream.send_queue();
 }
 
 }  // namespace
@@ -57,7 +67,7 @@ bool follows_master(const Session& session) {
 bool Dismissal::is_active(Session& session) const {
   return runtime_.now_ms() - session.last_active_ms < kActiveMs ||
          session.reader().buffered() > 0 || session.output().queue || !session.out().empty() ||
-         session.stream().unsent() > 0 || (session.is_blocked() && session.blocked().is_taking);
+         undelivered_bytes(session) > 0 || (session.is_blocked() && session.blocked().is_taking);
 }
 
 void Dismissal::begin(Session& session) {
@@ -84,11 +94,21 @@ uint64_t Dismissal::exit_wait_max_ns() const {
 void Dismissal::await_exit(std::function<void()> done) {
   QUORIS_ASSERT(!on_exit_);
   on_exit_ = std::move(done);
+  expect_exit();
   // The waits of one stop share their bound, but each leaves the time to send what is ready.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   exit_by_ns_ =
       exit_by_ns_ == 0 ? now_ns + exit_wait_max_ns() : std::max(exit_by_ns_, now_ns + kCloseWaitNs);
   schedule_poll(0);
+}
+
+void Dismissal::await_delivery(std::function<void()> done) {
+  if (!expects_exit_ || slow_readers_ == 0) return done();
+  runtime_.log().write(LogLevel::notice,
+                       "waiting up to {} s for {} client(s) to read their last replies",
+                       kUnreadMaxNs / kNsPerSecond, slow_readers_);
+  on_delivered_ = std::move(done);
+  delivery_by_ns_ = runtime_.env().clock.monotonic_ns() + kUnreadMaxNs;
 }
 
 void Dismissal::schedule_poll(uint64_t delay_us) {
@@ -101,6 +121,7 @@ void Dismissal::poll() {
   runtime_.refresh_time();
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   progress_ = Progress::done;
+  slow_readers_ = 0;
   for (auto one = entries_.begin(); one != entries_.end();) {
     Session* const session = connections_.clients().find(one->first);
     if (session == nullptr) {
@@ -112,6 +133,9 @@ void Dismissal::poll() {
   }
   if (on_exit_ && (progress_ == Progress::done || now_ns >= exit_by_ns_)) {
     std::exchange(on_exit_, nullptr)();
+  }
+  if (on_delivered_ && (slow_readers_ == 0 || now_ns >= delivery_by_ns_)) {
+    std::exchange(on_delivered_, nullptr)();
   }
   if (!entries_.empty()) schedule_poll(kDismissalPollUs);
 }
@@ -127,16 +151,22 @@ Dismissal::Progress Dismissal::advance(Session& session, Entry& entry, uint64_t 
   }
   if (entry.stage == Stage::answering) {
     // WAIT may take any time, and is safe to resend.
-    if (!close_if_answered(session)) {
+    if (!close_if_answered(session, entry)) {
       return session.awaits_replicas ? Progress::closing : Progress::answering;
     }
     entry.stage = Stage::lingering;
     entry.since_ns = now_ns;
   }
-  const size_t unsent = session.stream().unsent();
+  // The end of the stream is in the send queue too, but an idle client need not acknowledge it.
+  const size_t unsent =
+      entry.awaits_delivery ? undelivered_bytes(session) : session.stream().unsent();
   if (std::exchange(entry.unsent_seen, unsent) != unsent) entry.since_ns = now_ns;
   const uint64_t limit_ns = unsent > 0 ? kUnreadMaxNs : kLingerMaxNs;
   if (now_ns - entry.since_ns > limit_ns && !session.closes_now()) session.close_now();
+  if (unsent > 0 && entry.awaits_delivery) {
+    ++slow_readers_;
+    return Progress::answering;
+  }
   if (unsent > 0) return Progress::closing;
   const bool is_awaited =
       (entry.was_active || !may_resend(session)) && now_ns - entry.since_ns < kCloseWaitNs;
@@ -178,7 +208,7 @@ void Dismissal::stop_commands(Session& session, Entry& entry) {
   session.close_after_reply();
 }
 
-bool Dismissal::close_if_answered(Session& session) {
+bool Dismissal::close_if_answered(Session& session, Entry& entry) {
   if (session.is_blocked()) {
     if (session.blocked().is_taking && !QUORIS_PLANTED("dismissal: a running pop is withdrawn"))
       return false;
@@ -186,6 +216,8 @@ bool Dismissal::close_if_answered(Session& session) {
     connections_.clients().unblock(session, UnblockReason::client_timeout);
   }
   if (session.output().queue || !session.out().empty()) return false;
+  entry.awaits_delivery = may_resend(session) && !session.is_subscribed() && !session.monitor &&
+                          undelivered_bytes(session) > 0;
   if (session.is_subscribed()) connections_.owner().unsubscribe(session);
   if (may_resend(session) && !QUORIS_PLANTED("dismissal: a reset overtakes the replies")) {
     session.stream().half_close();

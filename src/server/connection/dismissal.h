@@ -6,6 +6,8 @@
 // 2. answering: nothing more starts, a blocked command is withdrawn without a reply, and all that
 //    has run is answered.
 // 3. lingering: the connection is half-closed, and its input is discarded until the client closes.
+//    A reply counts as delivered once the client's TCP has acknowledged it. After an earlier close,
+//    the client's next write would reset the socket, which discards the kernel's send queue.
 //
 // Followers, HTTP and inner clients skip the waits for the client. A session that waits for work of
 // the node, as in SHUTDOWN or SAVE, is left alone meanwhile, and delays nothing.
@@ -41,7 +43,7 @@ class Dismissal {
   enum class Progress : uint8_t {
     done = 0,
     closing = 1,    // all is answered, but a client may not have read its replies yet
-    answering = 2,  // a command may run, or has run, whose reply has not been sent
+    answering = 2,  // a command may run, or has run, whose reply has not been delivered
   };
 
   Dismissal(Runtime& runtime, Connections& connections)
@@ -62,6 +64,13 @@ class Dismissal {
   // REQUIRES: no earlier call is waiting.
   void await_exit(std::function<void()> done);
 
+  // Notes that the node is about to end in an orderly way. await_exit() implies this.
+  void expect_exit() { expects_exit_ = true; }
+
+  // Calls `done` when the replies to all applications are delivered, or after kUnreadMaxNs. That
+  // may be within this call, and always is without expect_exit().
+  void await_delivery(std::function<void()> done);
+
   // Returns how long a node that ends waits for its clients.
   [[nodiscard]] uint64_t exit_wait_max_ns() const;
 
@@ -71,7 +80,8 @@ class Dismissal {
   struct Entry {
     Stage stage = Stage::finishing;
     bool was_active = false;
-    uint64_t since_ns = 0;  // when the stage began, or the stream last sent something
+    bool awaits_delivery = false;  // an application's replies were undelivered at the half-close
+    uint64_t since_ns = 0;         // when the stage began, or the stream last sent something
     uint64_t commands_seen = 0;
     uint64_t bytes_seen = 0;  // in the session's input buffer
     size_t unsent_seen = 0;
@@ -84,7 +94,7 @@ class Dismissal {
   [[nodiscard]] Progress advance(Session& session, Entry& entry, uint64_t now_ns);
   [[nodiscard]] bool has_finished(Session& session, Entry& entry, uint64_t now_ns);
   void stop_commands(Session& session, Entry& entry);
-  [[nodiscard]] bool close_if_answered(Session& session);
+  [[nodiscard]] bool close_if_answered(Session& session, Entry& entry);
 
   Runtime& runtime_;
   Connections& connections_;
@@ -93,6 +103,10 @@ class Dismissal {
   bool is_poll_scheduled_ = false;
   std::function<void()> on_exit_;
   uint64_t exit_by_ns_ = 0;
+  bool expects_exit_ = false;
+  size_t slow_readers_ = 0;  // entries that awaited delivery at the last poll
+  std::function<void()> on_delivered_;
+  uint64_t delivery_by_ns_ = 0;
 };
 
 }  // namespace quoris::server
