@@ -25,10 +25,14 @@ def get(port, path, **headers):
         return web.ask("GET", path, headers=headers)
 
 
-def is_ready(port):
+def status_of(port, path):
     with contextlib.suppress(OSError, http.client.HTTPException):
-        return get(port, "/health/ready")[0] == 200
-    return False
+        return get(port, path)[0]
+    return None
+
+
+def is_ready(port):
+    return status_of(port, "/health/ready") == 200
 
 
 def master_port(node):
@@ -80,6 +84,8 @@ class BusyScript(TlsTest, ClusterTest):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             script = pool.submit(runner.command, "EVAL", "while true do end", 1, "key")
             wait_until(lambda: b"script is busy" in get(port, "/health/ready")[1], "it is busy")
+            self.assertEqual(get(port, "/health/ready")[0], 503)
+            self.assertEqual(get(port, "/health/ready?drain=404")[0], 404)
             self.assertEqual(get(port, "/health/live")[0], 200)
             self.assertIn(b"# TYPE quoris_", web.ask("GET", "/metrics")[1])
             self.assertEqual(web.ask("GET", "/admin/status")[0], 200)
@@ -135,6 +141,12 @@ class InACluster(ClusterTest):
             nodes.wait(lambda port=port: f":{port}@" in str(node.ask("CLUSTER", "NODES")),
                        "the port is announced", RETURN_S)
             node.terminate()
+
+    def test_a_node_that_cannot_serve_lets_the_balancer_close_its_connections(self):
+        nodes, port = self.cluster(), steady_port()
+        nodes.add("--http-port", str(port), "--bootstrap-expect", "3").begin()
+        wait_until(lambda: status_of(port, "/health/live") == 200, "it answers")
+        self.assertEqual(get(port, "/health/ready?drain=404")[0], 503)
 
     def drain_master(self, master, successor):
         master.call("CONFIG", "SET", "shutdown-drain-time", 600_000)

@@ -109,9 +109,7 @@ Outcome tell_live(Call& /*call*/) { return health(""); }
 // HAProxy takes only 404 to mean "send no new clients, but keep the present ones".
 Outcome tell_ready(Call& call) {
   Response response = health(call.unready);
-  if (response.status != 200 && call.is_stopping && query_parameter(call.query, "drain") == "404") {
-    response.status = 404;
-  }
+  if (call.keeps_clients && query_parameter(call.query, "drain") == "404") response.status = 404;
   return response;
 }
 

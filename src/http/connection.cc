@@ -194,7 +194,7 @@ void Connection::run_request() {
   Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
   if (found_.route->begin == &tell_ready) {
     call.unready = port_.probe_readiness();
-    call.is_stopping = port_.facts().is_stopping;
+    call.keeps_clients = !call.unready.empty() && port_.keeps_clients();
   }
   if (found_.route->begin == &tell_ok_to_stop) call.stop_obstacle = port_.probe_stop();
   follow(found_.route->begin(call));

@@ -80,7 +80,7 @@ struct Call {
   // Why a health check fails. Each is set only for its own route.
   std::string unready{};
   std::string stop_obstacle{};
-  bool is_stopping = false;
+  bool keeps_clients = false;  // although the node is not ready
 };
 
 }  // namespace quoris::http

@@ -32,7 +32,6 @@ class Port final : public StreamAcceptor, public TurnHandler {
   struct Facts {
     uint64_t body_max = 0;      // the longest value that the node takes
     bool is_protected = false;  // protected mode: strangers are let in from this machine only
-    bool is_stopping = false;   // also during the drain
   };
 
   // All of it outlives this.
@@ -49,6 +48,8 @@ class Port final : public StreamAcceptor, public TurnHandler {
     // Each returns why its health check fails, or an empty string.
     std::function<std::string()> probe_readiness = [] { return std::string(); };
     std::function<std::string()> probe_stop = [] { return std::string(); };
+    // True if the node, although it is not ready, takes care of the clients that it has.
+    std::function<bool()> keeps_clients = [] { return false; };
     // Tells the size of the body that waits for a session of `clients`, and asks for more memory.
     // Returns false if it is refused. It may close other connections.
     std::function<bool(StreamHandler& session, uint64_t body_bytes, uint64_t more_bytes)>
@@ -84,6 +85,8 @@ class Port final : public StreamAcceptor, public TurnHandler {
   [[nodiscard]] std::string probe_readiness() const { return parts_.probe_readiness(); }
 
   [[nodiscard]] std::string probe_stop() const { return parts_.probe_stop(); }
+
+  [[nodiscard]] bool keeps_clients() const { return parts_.keeps_clients(); }
 
   [[nodiscard]] bool take_memory(StreamHandler& session, uint64_t body_bytes,
                                  uint64_t more_bytes) const {

@@ -34,6 +34,17 @@ std::string why_not_ready(MonitoringParts& node) {
   return {};
 }
 
+bool keeps_its_clients(MonitoringParts& node) {
+  if (node.runtime.drain().is_active() || node.runtime.is_stopping()) return true;
+  const RaisedConditions found = node_conditions(node);
+  // A script may also make the node's view of its cluster outdated.
+  if (found.has(Condition::script_busy)) return true;
+  return std::ranges::none_of(found.all(), [](const auto& raised) {
+    return condition_row(raised.first).is_unready &&
+           raised.first != Condition::replicas_not_in_sync;
+  });
+}
+
 std::string why_not_ok_to_stop(MonitoringParts& node) {
   ClusterView view = cluster_view(node);
   const topology::ClusterMap& map = view.map();

@@ -11,6 +11,10 @@ struct MonitoringParts;
 // the next node away.
 [[nodiscard]] std::string why_not_ready(MonitoringParts& node);
 
+// Returns true if a node that is not ready will still answer its clients, or dismiss them itself. A
+// load balancer that closed their connections would make them resend commands that run.
+[[nodiscard]] bool keeps_its_clients(MonitoringParts& node);
+
 // Whether the other members keep every majority without this node. A node without peers may stop.
 [[nodiscard]] std::string why_not_ok_to_stop(MonitoringParts& node);
 

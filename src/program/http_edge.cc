@@ -23,6 +23,7 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
                    return server::why_not_ready(node.modules());
                  },
              .probe_stop = [&node] { return server::why_not_ok_to_stop(node.modules()); },
+             .keeps_clients = [&node] { return server::keeps_its_clients(node.modules()); },
              .take_memory =
                  [&node](StreamHandler& handler, uint64_t body_bytes, uint64_t more_bytes) {
                    auto& session = static_cast<server::Session&>(handler);
@@ -47,8 +48,7 @@ void HttpEdge::serve_while_busy() {
 http::Port::Facts HttpEdge::facts_of(server::Node& node) {
   return {.body_max = node.storage().data_settings().proto_max_bulk_len,
           .is_protected =
-              node.runtime().values().protected_mode && node.exec().rights().needs_no_password(),
-          .is_stopping = node.runtime().drain().is_active() || node.runtime().is_stopping()};
+              node.runtime().values().protected_mode && node.exec().rights().needs_no_password()};
 }
 
 }  // namespace quoris::program
