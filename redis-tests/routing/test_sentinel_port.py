@@ -31,7 +31,13 @@ EQUAL_REPLIES = """PING; PING a; PING a b; ROLE; ROLE a; GET a; SET a b; SELECT 
     PSUBSCRIBE b*; PING; PING a; ROLE; UNSUBSCRIBE b; UNSUBSCRIBE; PUNSUBSCRIBE; PING; ACL; ACL a;
     ACL WHOAMI; ACL USERS; COMMAND a; COMMAND INFO get role client|id; COMMAND DOCS get;
     COMMAND GETKEYS get a; COMMAND LIST FILTERBY PATTERN r*; SENTINEL RESET a;
-    SENTINEL PENDING-SCRIPTS; CLIENT TRACKING ON OPTIN; CLIENT TRACKING OFF; CLIENT TRACKING a"""
+    SENTINEL PENDING-SCRIPTS; CLIENT TRACKING ON OPTIN; CLIENT TRACKINGINFO; CLIENT GETREDIR;
+    CLIENT CACHING NO; CLIENT CACHING YES; CLIENT TRACKING OFF; CLIENT TRACKING a; CLIENT GETREDIR;
+    CLIENT TRACKINGINFO; CLIENT CACHING YES; CLIENT NO-EVICT ON; CLIENT NO-EVICT OFF;
+    CLIENT NO-EVICT a; CLIENT REPLY ON; CLIENT REPLY a"""
+
+MUTED = b"""CLIENT REPLY SKIP\nPING 1\nPING 2\nCLIENT REPLY OFF\nPING 3\nCLIENT REPLY SKIP\nPING 4
+    PING 5\nCLIENT REPLY ON\n"""
 
 
 def setUpModule():
@@ -49,6 +55,31 @@ def shape_of(reply):
     pairs = items if reply.kind == b"%" else zip(items[::2], items[1::2])
     return reply.kind, [(name.raw, value.raw if name.value in STABLE else value.kind)
                         for name, value in pairs]
+
+
+def is_listening(address):
+    with socket.socket() as probe:
+        return probe.connect_ex(address) == 0
+
+
+def fails_the_handshake(node):
+    """Libraries that ask only one sentinel try the next one after such an error."""
+    with Client(node.sentinel) as client:
+        replies = client.raw("HELLO", 3), client.raw("PING")
+        return (all(reply.startswith(b"-LOADING ") for reply in replies)
+                and client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") is None)
+
+
+class BeforeJoining(unittest.TestCase):
+    def test_a_node_fails_the_handshake_until_it_has_joined(self):
+        cluster = SentinelCluster()
+        self.addCleanup(cluster.remove)
+        seed, newcomer = cluster.add(), cluster.add()
+        newcomer.begin()
+        wait_until(lambda: is_listening(newcomer.sentinel), "the port is open", PATIENCE_S)
+        self.assertTrue(fails_the_handshake(newcomer))
+        seed.begin()
+        cluster.wait(lambda: cluster.named_port(newcomer), "it names a master", PATIENCE_S)
 
 
 class WithoutLogin(unittest.TestCase):
@@ -82,6 +113,10 @@ class WithoutLogin(unittest.TestCase):
                 for client in pair:
                     client.send(*command.split())
                 self.assertEqual(*(client.read(pushes=True).raw for client in pair), command)
+            for client in pair:
+                client.send_raw(MUTED)
+                self.assertEqual([client.read().value for _ in range(2)], [b"2", b"OK"])
+                self.assertIn(b" name=a ", client.call("CLIENT", "INFO"))
             self.assertEqual(*(shape_of(client.ask("HELLO")) for client in pair))
             self.assertEqual(*([line.split(b":")[0] for line in client.call("INFO", "sentinel")
                                 .split()] for client in pair))
@@ -294,7 +329,7 @@ class Sites(ToolTest):
         next(node for node in second.up if node.port == named).kill()
         self.await_named(first, second)
         second.remove()
-        first.wait(lambda: not any(map(first.named_port, first.up)), "nobody is named", PATIENCE_S)
+        first.wait(lambda: all(map(fails_the_handshake, first.up)), "nobody is named", PATIENCE_S)
 
     def await_named(self, standby, source):
         ports = {node.port for node in source.up}

@@ -22,6 +22,8 @@ inline constexpr std::string_view kSentinelNameLimit =
 inline constexpr std::string_view kSentinelIsBuiltIn =
     "ERR this sentinel is part of a Quoris node and monitors only its own cluster; configure it "
     "with the node's sentinel-* settings";
+inline constexpr std::string_view kSentinelKnowsNoMaster =
+    "LOADING this sentinel does not know the master now; ask another one";
 inline constexpr std::string_view kSentinelHasOneUser =
     "ERR this sentinel has only the user 'default', whose password is the node's sentinel-password";
 inline constexpr std::string_view kNotOnSentinelPort =

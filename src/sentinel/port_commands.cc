@@ -10,6 +10,7 @@
 #include "command/errors.h"
 #include "command/introspection.h"
 #include "command/sentinel_errors.h"
+#include "routing/shared_data.h"
 #include "sentinel/command_subset.h"
 #include "sentinel/drill.h"
 #include "sentinel/parts.h"
@@ -97,6 +98,14 @@ void port_auth(PortCall& call) {
   call.reply.ok();
 }
 
+// Lettuce, Redisson and rueidis take the answer of the first sentinel whose handshake succeeds as
+// final. So a node that can name no master fails the handshake, with an error that libraries retry.
+bool refuse_handshake(PortCall& call) {
+  if (call.client.subscriptions() > 0 || names_a_master(call.view())) return false;
+  call.reply.error(errors::kSentinelKnowsNoMaster);
+  return true;
+}
+
 void port_hello(PortCall& call) {
   const auto is_auth = [](std::string_view word) { return command::is(word, "AUTH"); };
   if (std::ranges::any_of(call.arguments, is_auth) && refuse_port_login(call)) return;
@@ -107,6 +116,7 @@ void port_hello(PortCall& call) {
        .redact_from = [](size_t /*index*/) {}});
   if (!protocol) return;
   if (call.needs_login()) return call.reply.error(errors::kHelloNeedsAuth);
+  if (refuse_handshake(call)) return;
   call.client.protocol = *protocol;
   call.reply.set_protocol(*protocol);
   begin_hello_reply(call.reply, raw(call.client.id), "sentinel", 1);
@@ -116,6 +126,7 @@ void port_hello(PortCall& call) {
 
 void port_ping(PortCall& call) {
   if (call.arguments.size() > 2) return call.reply.error(errors::wrong_arity("ping"));
+  if (refuse_handshake(call)) return;
   const bool has_text = call.arguments.size() == 2;
   if (call.expects_only_messages()) {
     call.reply.array(2);
@@ -160,12 +171,65 @@ void port_client_setinfo(PortCall& call) {
   call.reply.ok();
 }
 
-// rueidis turns tracking on at sentinels too. The port has no keys, so the options mean nothing.
-void port_client_tracking(PortCall& call) {
-  if (!command::is(call.arguments[2], "ON") && !command::is(call.arguments[2], "OFF")) {
-    return call.reply.error(errors::kSyntax);
-  }
+bool is_on_or_off(std::string_view word) {
+  return command::is(word, "ON") || command::is(word, "OFF");
+}
+
+// It has no effect, because `maxmemory-clients` does not cover this port.
+void port_client_no_evict(PortCall& call) {
+  if (!is_on_or_off(call.arguments[2])) return call.reply.error(errors::kSyntax);
   call.reply.ok();
+}
+
+void port_client_info(PortCall& call) {
+  call.reply.verbatim("txt", call.client.line(call.node.runtime.now_ms()) + '\n');
+}
+
+void port_client_reply(PortCall& call) {
+  const std::string_view mode = call.arguments[2];
+  ReplyMode& present = call.client.reply_mode;
+  if (command::is(mode, "ON")) {
+    present = ReplyMode::on;
+    call.reply.ok();
+  } else if (command::is(mode, "OFF")) {
+    present = ReplyMode::off;
+  } else if (command::is(mode, "SKIP")) {
+    if (present != ReplyMode::off) present = ReplyMode::skip_next;
+  } else {
+    call.reply.error(errors::kSyntax);
+  }
+}
+
+// rueidis turns tracking on at sentinels too. The port has no keys, so the options are only shown.
+void port_client_tracking(PortCall& call) {
+  if (!is_on_or_off(call.arguments[2])) return call.reply.error(errors::kSyntax);
+  const bool is_on = command::is(call.arguments[2], "ON");
+  const auto has = [&](std::string_view option) {
+    return is_on && std::ranges::any_of(call.arguments.subspan(3), [option](std::string_view word) {
+             return command::is(word, option);
+           });
+  };
+  ClientTracking& tracking = call.client.tracking;
+  tracking.is_on = is_on;
+  tracking.is_broadcast = has("BCAST");
+  tracking.is_opt_in = has("OPTIN");
+  tracking.is_opt_out = has("OPTOUT");
+  tracking.is_no_loop = has("NOLOOP");
+  call.reply.ok();
+}
+
+void port_client_caching(PortCall& call) {
+  const std::string_view error = caching_error(call.client.tracking, call.arguments[2]);
+  if (!error.empty()) return call.reply.error(error);
+  call.reply.ok();
+}
+
+void port_client_getredir(PortCall& call) {
+  call.reply.integer(call.client.tracking.shown_redirect());
+}
+
+void port_client_trackinginfo(PortCall& call) {
+  write_tracking_info(call.reply, call.client.tracking);
 }
 
 void port_acl_whoami(PortCall& call) { call.reply.bulk(access::User::kDefaultName); }
@@ -378,11 +442,17 @@ constexpr auto kPortCommands = std::to_array<PortCommand>({
     {"command|info", -2, &port_describe<command::write_command_info>},
     {"command|list", -2, &port_describe<command::write_command_list>},
     {"client", -2},
+    {"client|caching", 3, &port_client_caching},
     {"client|getname", 2, &port_client_getname},
+    {"client|getredir", 2, &port_client_getredir},
     {"client|id", 2, &port_client_id},
+    {"client|info", 2, &port_client_info},
+    {"client|no-evict", 3, &port_client_no_evict},
+    {"client|reply", 3, &port_client_reply},
     {"client|setinfo", 4, &port_client_setinfo},
     {"client|setname", 3, &port_client_setname},
     {"client|tracking", -3, &port_client_tracking},
+    {"client|trackinginfo", 2, &port_client_trackinginfo},
     {"sentinel", -2},
     {"sentinel|ckquorum", 3, &port_query<write_quorum>},
     {"sentinel|failover", 3, &port_failover},
@@ -460,9 +530,19 @@ void dispatch_port_call(PortCall& call) {
 bool run_sentinel_port_command(SentinelParts& node, SentinelClient& client,
                                std::span<const std::string_view> arguments,
                                resp::ReplyWriter& reply) {
-  PortCall call{.node = node, .client = client, .arguments = arguments, .reply = reply};
+  ByteChain bytes;
+  resp::ReplyWriter own_reply(bytes, client.protocol);
+  PortCall call{.node = node, .client = client, .arguments = arguments, .reply = own_reply};
   dispatch_port_call(call);
-  return !call.waits;
+  if (call.waits) return false;
+  reply.set_protocol(client.protocol);
+  ReplyMode& mode = client.reply_mode;
+  if (mode == ReplyMode::on) {
+    reply.out().splice(std::move(bytes));
+  } else if (mode != ReplyMode::off) {
+    mode = mode == ReplyMode::skip_next ? ReplyMode::skip_this : ReplyMode::on;
+  }
+  return true;
 }
 
 void write_sentinel_event(resp::ReplyWriter& reply, const SentinelClient& client,

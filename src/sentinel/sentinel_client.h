@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/stream.h"
 #include "resp/reply_writer.h"
+#include "server/connection/session.h"
 
 namespace quoris::server {
 
@@ -29,6 +30,8 @@ struct SentinelClient {
   bool knows_password = false;  // never true without `sentinel-password`
   bool is_library = false;      // it has sent CLIENT SETINFO
   bool is_closing = false;
+  ReplyMode reply_mode = ReplyMode::on;
+  ClientTracking tracking{};  // only shown: the port has no keys
   std::string name{};
   std::string library_name{};
   std::string library_version{};

@@ -125,6 +125,10 @@ std::optional<HostPort> master_address(const SentinelView& view) {
 
 }  // namespace
 
+bool names_a_master(const SentinelView& view) {
+  return !view.names.empty() && master_address(view).has_value();
+}
+
 void write_master_address(resp::ReplyWriter& reply, const SentinelView& view,
                           std::string_view name) {
   const std::optional<HostPort> master = view.has_name(name) ? master_address(view) : std::nullopt;

@@ -19,6 +19,9 @@ class InfoWriter;
 using SentinelReply = void (*)(resp::ReplyWriter& reply, const SentinelView& view,
                                std::string_view name);
 
+// Returns true if write_master_address() has an address for the master's name.
+[[nodiscard]] bool names_a_master(const SentinelView& view);
+
 void write_master_address(resp::ReplyWriter& reply, const SentinelView& view,
                           std::string_view name);
 void write_master(resp::ReplyWriter& reply, const SentinelView& view, std::string_view name);

@@ -113,36 +113,14 @@ void handle_client_tracking(NodeContext& context) {
 
 void handle_client_caching(NodeContext& context) {
   Session& session = context.session();
-  const ClientTracking& present = tracking_of(session);
-  if (!present.is_on) return context.reply().error(errors::kCachingNeedsTracking);
-  const bool is_yes = is(context.argument(2), "YES");
-  if (!is_yes && !is(context.argument(2), "NO")) return context.reply().error(errors::kSyntax);
-  if (is_yes && !present.is_opt_in) return context.reply().error(errors::kCachingYesNeedsOptIn);
-  if (!is_yes && !present.is_opt_out) return context.reply().error(errors::kCachingNoNeedsOptOut);
+  const std::string_view error = caching_error(tracking_of(session), context.argument(2));
+  if (!error.empty()) return context.reply().error(error);
   session.tracking()->is_caching = true;
   context.reply().ok();
 }
 
 void handle_client_trackinginfo(NodeContext& context) {
-  const ClientTracking& present = tracking_of(context.session());
-  std::vector<std::string_view> flags = {present.is_on ? "on" : "off"};
-  if (present.is_broadcast) flags.emplace_back("bcast");
-  if (present.is_opt_in) flags.emplace_back("optin");
-  if (present.is_opt_in && present.is_caching) flags.emplace_back("caching-yes");
-  if (present.is_opt_out) flags.emplace_back("optout");
-  if (present.is_opt_out && present.is_caching) flags.emplace_back("caching-no");
-  if (present.is_no_loop) flags.emplace_back("noloop");
-  if (present.is_broken) flags.emplace_back("broken_redirect");
-  resp::ReplyWriter& reply = context.reply();
-  reply.map(3);
-  reply.bulk("flags");
-  reply.set(flags.size());
-  for (const std::string_view flag : flags) reply.bulk(flag);
-  reply.bulk("redirect");
-  reply.integer(present.shown_redirect());
-  reply.bulk("prefixes");
-  reply.array(present.prefixes.size());
-  for (const std::string& prefix : present.prefixes) reply.bulk(prefix);
+  write_tracking_info(context.reply(), tracking_of(context.session()));
 }
 
 void handle_client_getredir(NodeContext& context) {

@@ -1,14 +1,16 @@
 // ClientTracking: what CLIENT TRACKING and CACHING have set for one connection.
 //
-// Changed by Tracking only, which keeps the other direction.
+// A session's is changed by Tracking only, which keeps the other direction.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "base/ids.h"
+#include "resp/reply_writer.h"
 
 namespace quoris::server {
 
@@ -23,7 +25,7 @@ struct ClientTracking {
   bool is_caching = false;  // CLIENT CACHING was said for the next command
   bool is_broken = false;   // `redirect` has gone
   SessionId redirect{0};    // who gets the messages; 0: the client itself
-  Prefixes prefixes;        // of a broadcast
+  Prefixes prefixes{};      // of a broadcast
 
   // The keys of its next read are remembered.
   [[nodiscard]] bool keeps_reads() const {
@@ -42,5 +44,11 @@ struct ClientTracking {
     return bytes;
   }
 };
+
+// Returns why CLIENT CACHING with this word is refused, or an empty string.
+[[nodiscard]] std::string_view caching_error(const ClientTracking& present, std::string_view word);
+
+// Writes the reply to CLIENT TRACKINGINFO.
+void write_tracking_info(resp::ReplyWriter& reply, const ClientTracking& present);
 
 }  // namespace quoris::server
