@@ -1,5 +1,7 @@
 """A site without a whole copy is promoted only by FORCE."""
 
+import os
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -51,6 +53,21 @@ class Standalone(FollowingTest):
         self.assertEqual(promote(site[0], "FORCE"), "+OK")
         self.assertEqual(info_of(site[0])["site_role"], "source")
         self.assertIsNone(call(site[0], "GET", "key"))
+
+    def test_a_restarted_redis_is_copied_only_with_its_keys(self):
+        source, node = self.redis("--appendonly", "yes", "--appendfsync", "always"), self.site()[0]
+        call(source, "MSET", "a", 1, "b", 1, "c", 1)
+        follow(node, source)
+        for value in (2, 3):
+            source.kill()
+            if value == 3:
+                shutil.rmtree(os.path.join(source.folder, "appendonlydir"))
+            self.assertTrue(source._start_on_port())
+            call(source, "SET", "a", value)
+            wait_until(lambda: call(node, "GET", "a") == b"2", "it has synced", PATIENCE_S)
+        wait_until(lambda: info_of(node)["master_link_needs_operator"] == "1", "the link stops",
+                   PATIENCE_S)
+        self.assertEqual(call(node, "MGET", "a", "b", "c"), [b"2", b"1", b"1"])
 
     def test_a_mistyped_address_can_be_undone(self):
         node = self.site()[0]

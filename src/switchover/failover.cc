@@ -20,7 +20,7 @@ Failover::Failover(SwitchoverParts& node) : node_(node), role_file_(node.runtime
   node.replicaof.store_role = [this] {
     return !role_file_.exists() || role_file_.store(node_.runtime.upstream().source).has_value();
   };
-  node.replicaof.on_following_quoris = [this] {
+  node.replicaof.keep_role = [this] {
     static_cast<void>(role_file_.store(node_.runtime.upstream().source));  // tick() retries
   };
 }
@@ -37,7 +37,7 @@ Status Failover::restore_role() {
   std::optional<SourceSetting>& followed = node_.runtime.upstream().source;
   if (source && followed) {
     followed->other_addresses = source->other_addresses;
-    followed->is_unconfirmed = source->is_unconfirmed;
+    node_.replicaof.set_consent(*source);
   }
   return ok();
 }

@@ -2,7 +2,8 @@
 //
 // Without it, a restart would follow the configuration: a demoted node would take writes again, and
 // a promoted one would follow its former source. The file exists once the node has taken part in
-// FAILOVER or has followed Quoris. A node that only follows Redis forgets REPLICAOF, as Redis does.
+// FAILOVER, has followed Quoris, or has refused a source that lost its data. Any other node that
+// follows Redis forgets REPLICAOF, as Redis does.
 #pragma once
 
 #include <optional>

@@ -98,17 +98,25 @@ TEST_CASE("replica: a snapshot that can't be read leaves what is here", "[replic
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
 }
 
-TEST_CASE("replica: without a directory, an empty new history leaves what is here", "[replica]") {
+TEST_CASE("replica: without a directory, a new history is searched before it loads", "[replica]") {
   Copying copying;
   copying.copy(dump({{"a", "1"}}));
   copying.source.hang_up();
-  copying.wait_for_connection();
-  copying.greet();
-  const std::string empty = dump({});
-  copying.source.say(copying.node,
-                     fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kMark, empty.size(), empty));
-  CHECK(copying.info("master_link_needs_operator") == "1");
-  CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
+  const auto offer = [&copying](const std::string& file) {
+    copying.wait_for_connection();
+    copying.greet();
+    copying.source.say(copying.node,
+                       fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kMark, file.size(), file));
+  };
+  SECTION("it lacks the keys") {
+    offer(GENERATE(dump({}), dump({{"b", "2"}})));
+    CHECK(copying.info("master_link_needs_operator") == "1");
+    CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
+  }
+  SECTION("it has them") {
+    for (int transfer = 0; transfer < 2; ++transfer) offer(dump({{"a", "2"}}));
+    CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n2\r\n");
+  }
 }
 
 TEST_CASE("replica: a snapshot without a length ends where its mark stands", "[replica]") {

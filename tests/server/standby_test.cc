@@ -270,6 +270,36 @@ TEST_CASE("standby: a Redis that restarts empty stops the link", "[replica]") {
   CHECK(standby.ask({"DBSIZE"}) == ":0\r\n");
 }
 
+TEST_CASE("standby: a new history of Redis needs half of the keys that live", "[replica]") {
+  Standby standby("-ERR unknown");
+  standby.say(request({"MSET", "a", "1", "b", "1", "c", "1"}));
+  for (const std::string_view key : {"e1", "e2", "e3"})
+    standby.say(request({"SET", key, "1", "PXAT", "5"}));
+  standby.source.hang_up();
+  standby.await_psync();
+  const bool has_half = GENERATE(false, true);
+  const std::string file = replica_test::dump(
+      {{"n", "7"}, {has_half ? "a" : "w", "7"}, {"x", "7"}, {"y", "7"}, {"z", "7"}});
+  standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kMark, file.size(), file));
+  CHECK(standby.shows("master_link_needs_operator:0") == has_half);
+  CHECK(standby.ask({"GET", "n"}) == (has_half ? "$1\r\n7\r\n" : "$1\r\n0\r\n"));
+}
+
+TEST_CASE("standby: a restart doesn't end the refusal of an emptied Redis", "[replica]") {
+  fails_with("server: a restart ends a link's refusal");
+  Standby standby("-ERR unknown");
+  standby.source.hang_up();
+  standby.await_psync();
+  const std::string file = replica_test::dump({{"session", "1"}});
+  standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kMark, file.size(), file));
+  REQUIRE(standby.shows("master_link_needs_operator:1"));
+  standby.configure_source();
+  standby.await_psync();
+  standby.offer_copy(kMark, "1");
+  standby.machine.advance_ms(1'000);
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+}
+
 TEST_CASE("standby: keys of another history are replaced only by FORCE", "[replica]") {
   fails_with("server: a full sync replaces keys of another history");
   Standby standby(Standby::Unlinked{});

@@ -357,7 +357,7 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileReader* s
     source_.is_unconfirmed = source_.may_replace = false;
     source_.is_guarded = peer_.is_quoris;
     source_.other_addresses = peer_.addresses;
-    if (peer_.is_quoris && memory_.on_following_quoris) memory_.on_following_quoris();
+    if (peer_.is_quoris && memory_.keep_role) memory_.keep_role();
   }
   pause_ns_ = failures_ = 0;
   was_up_ = true;

@@ -33,7 +33,7 @@ struct HolderMemory {
   const LinkUsers& users;
   LoadingFlag loading_flag;
   const HistoryCheck& may_discard_history;
-  const std::function<void()>& on_following_quoris;
+  const std::function<void()>& keep_role;
   const std::function<bool()>& store_role;
   uint64_t full_syncs = 0;
   uint64_t copies = 0;                          // for FullCopyId
@@ -87,7 +87,8 @@ class LinkHolder final : private SourceLink::Taker {
   [[nodiscard]] bool has_data_to_keep() override { return replayer_->has_data_to_keep(); }
 
   [[nodiscard]] bool prepare_to_load() override;
-  [[nodiscard]] bool accepts_empty_snapshot() override;
+  [[nodiscard]] std::optional<KeySample> keys_to_find() override;
+  [[nodiscard]] bool accepts(const KeySample& searched) override;
   void begin_snapshot(uint64_t major_version) override;
   [[nodiscard]] bool takes_key(DbIndex db, std::string_view key) override;
   void take_parcel(Parcel parcel) override;
@@ -165,7 +166,8 @@ class LinkHolder final : private SourceLink::Taker {
   bool may_load_ = false;        // its snapshot waits only for the loading flag
   std::string offered_id_;       // of the last full sync
   bool is_new_history_ = false;  // that id is not the one of this site's data
-  bool has_refused_empty_ = false;
+  std::string accepted_id_;      // of the last new history that had the keys of this site
+  bool has_refused_history_ = false;
   std::optional<uint64_t> keys_doubted_ns_;
   std::string problem_;
 

@@ -17,16 +17,36 @@ std::optional<bool> LinkHolder::has_keys() {
   return true;
 }
 
-bool LinkHolder::accepts_empty_snapshot() {
+// Replication ids can't show whether a Redis has kept its data: a restart from an AOF forgets the
+// former id, and a restart from an old dump keeps it.
+std::optional<KeySample> LinkHolder::keys_to_find() {
   if (!is_new_history_ || source_.may_replace || source_.is_handover_forced ||
       QUORIS_PLANTED("server: a follower copies a source that has restarted empty")) {
+    return std::nullopt;
+  }
+  // The keys of a site that has not followed are protected by may_discard_data().
+  if (source_.is_unconfirmed && !stream_.journal().header.is_following) return std::nullopt;
+  // The journal is removed only for a snapshot that was accepted.
+  const bool was_removed =
+      can_store_stream(parts_) && !stream_.journal().is_on() && stream_.id().empty();
+  if (was_removed || offered_id_ == accepted_id_) return std::nullopt;
+  KeySample sample(runtime_, parts_.storage);
+  if (sample.is_empty()) return std::nullopt;
+  return sample;
+}
+
+bool LinkHolder::accepts(const KeySample& searched) {
+  // In doubt there are keys, unless may_discard_data() decides, which waits for certainty.
+  if (!searched.are_most_missing() || !has_keys().value_or(!source_.is_unconfirmed)) {
+    accepted_id_ = offered_id_;
     return true;
   }
-  // In doubt there are keys, unless may_discard_data() decides, which waits for certainty.
-  const bool is_decided_elsewhere = source_.is_unconfirmed || may_load_;
-  if (!has_keys().value_or(!is_decided_elsewhere)) return true;
-  has_refused_empty_ = true;
-  stop("the source has a new history without keys, and may have lost its data");
+  has_refused_history_ = true;
+  stop("the source has a new history without most of this site's keys, and may have lost its data");
+  if (runtime_.cluster() != nullptr || QUORIS_PLANTED("server: a restart ends a link's refusal"))
+    return false;
+  source_.is_unconfirmed = true;
+  if (memory_.keep_role) memory_.keep_role();
   return false;
 }
 

@@ -151,8 +151,8 @@ void LinkHolder::update_setting() {
   wanted.is_guarded = peer_.is_quoris;
   wanted.is_stopped = has_diverged_;
   if (was_up_) wanted.is_unconfirmed = wanted.may_replace = false;
-  // The next holder must not copy that source either, although it may have keys by then.
-  if (has_refused_empty_) wanted.is_unconfirmed = true;
+  // The next holder must not copy that source either, although it may have the keys by then.
+  if (has_refused_history_) wanted.is_unconfirmed = true;
   wanted.other_addresses = peer_.addresses;
   if (stream_.journal().header.id != source_.handover_id) {
     wanted.handover_id.clear();

@@ -26,7 +26,7 @@ Replicaof::Replicaof(const LinkParts& parts)
           std::make_unique<HolderMemory>(HolderMemory{.users = users,
                                                       .loading_flag = LoadingFlag(runtime_),
                                                       .may_discard_history = may_discard_history,
-                                                      .on_following_quoris = on_following_quoris,
+                                                      .keep_role = keep_role,
                                                       .store_role = store_role})),
       soon_(runtime_, [this] { tick(); }) {}
 
@@ -138,6 +138,7 @@ bool Replicaof::repeat(bool is_forced) {
 void Replicaof::set_consent(const SourceSetting& chosen) {
   source_->is_unconfirmed = chosen.is_unconfirmed;
   source_->may_replace = chosen.may_replace;
+  has_consent_ = true;
 }
 
 void Replicaof::on_recovered() {
@@ -146,7 +147,8 @@ void Replicaof::on_recovered() {
   // A restart is no consent to replace the data.
   if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
   // Only a follower has a note of missing data, which outlasts its journal.
-  if (source_ && (source_->is_guarded || !storage_.journal().missing_data().empty()))
+  if (source_ && !has_consent_ &&
+      (source_->is_guarded || !storage_.journal().missing_data().empty()))
     source_->is_unconfirmed = false;
   update_gate();
   if (!is_within_full_copy(storage_, DbIndex{0})) return;

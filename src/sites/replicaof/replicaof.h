@@ -93,8 +93,9 @@ class Replicaof {
   LinkUsers users;
   // If set, this is polled before a full sync drops a journal that the source may lack.
   HistoryCheck may_discard_history;
-  // If set, a standalone node calls this before its link to Quoris shows as up.
-  std::function<void()> on_following_quoris;
+  // If set, a standalone node calls this before its link to Quoris shows as up, and when it refuses
+  // a source that has lost its data. The role then outlasts a restart.
+  std::function<void()> keep_role;
   // If set, this brings a stored role up to date before a full sync. Returns false if that fails.
   std::function<bool()> store_role;
 
@@ -151,7 +152,8 @@ class Replicaof {
   SourceReports reports_{runtime_};
   std::unique_ptr<HolderMemory> memory_;
   std::unique_ptr<LinkHolder> holder_;
-  bool may_resume_ = true;  // for the next holder
+  bool has_consent_ = false;  // from set_consent(), rather than from the data
+  bool may_resume_ = true;    // for the next holder
   LinkTimer soon_;
 };
 

@@ -159,8 +159,6 @@ Status SnapshotLoader::advance() {
   const Result<Found> found = reader_.next();
   if (!found) return found.error();
   if (*found == Found::nothing) return ok();
-  if (!has_begun_ && *found == Found::end && !taker_.accepts_empty_snapshot())
-    return Error{Errc::invalid_argument, "it has no keys"};
   if (!std::exchange(has_begun_, true)) {
     taker_.begin_snapshot(file().major_version());
     restore_indexes(file().index_data(), taker_);

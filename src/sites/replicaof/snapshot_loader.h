@@ -25,8 +25,6 @@ class SnapshotLoader {
   class Taker {
    public:
     virtual ~Taker() = default;
-    // Returns false if a snapshot without keys must not replace the data.
-    [[nodiscard]] virtual bool accepts_empty_snapshot() = 0;
     // The keys of a snapshot follow, and replace all data.
     virtual void begin_snapshot(uint64_t major_version) = 0;
     // Returns false if the key is to be skipped.

@@ -379,11 +379,15 @@ void SourceLink::take_header(std::string_view line) {
                        format_host_port(options_.source));
   loader_ = std::make_unique<SnapshotLoader>(runtime_, storage_, taker_);
   const persistence::DataDirectory* const directory = storage_.durability().directory();
-  if (directory != nullptr && taker_.has_data_to_keep() &&
-      !QUORIS_PLANTED("server: a full sync flushes before its snapshot has arrived")) {
+  const bool keeps_data =
+      taker_.has_data_to_keep() &&
+      !QUORIS_PLANTED("server: a full sync flushes before its snapshot has arrived");
+  std::optional<KeySample> sample = keeps_data ? taker_.keys_to_find() : std::nullopt;
+  if (keeps_data && (directory != nullptr || sample)) {
     QUORIS_REACHED("server: a snapshot of the source is staged");
-    staged_ = std::make_unique<StagedSnapshot>(runtime_.env().disk, directory->path(),
-                                               storage_.link_request_max(), mark_.size());
+    staged_ = std::make_unique<StagedSnapshot>(
+        runtime_.env().disk, directory != nullptr ? directory->path() : std::string(),
+        storage_.link_request_max(), mark_.size(), std::move(sample));
   }
   state_ = State::snapshot;
 }
@@ -402,8 +406,10 @@ void SourceLink::take_snapshot(std::string_view bytes) {
     loader_->input().add(bytes, is_all_there());
   } else if (const Status added = staged_->add(bytes, is_all_there()); !added) {
     return fail(added.error().message);
-  } else if (is_all_there() && !staged_->has_keys() && !taker_.accepts_empty_snapshot()) {
-    return fail("its snapshot has no keys");
+  } else if (const auto& sample = staged_->sample(); sample && is_all_there()) {
+    if (!taker_.accepts(*sample)) return fail("its snapshot lacks most keys");
+    if (!staged_->is_stored())
+      return fail("without a data directory, a new history's snapshot is transferred twice");
   }
   go_on();
 }

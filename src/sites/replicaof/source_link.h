@@ -28,6 +28,7 @@
 #include "resp/link_frames.h"
 #include "resp/reply_parser.h"
 #include "sites/replicaof/link_timer.h"
+#include "sites/replicaof/site_keys.h"
 #include "sites/replicaof/snapshot_loader.h"
 #include "sites/replicaof/stream_framer.h"
 
@@ -69,6 +70,9 @@ class SourceLink final : private ConnectHandler {
 
     // There is data that must survive if the transfer of a snapshot fails.
     [[nodiscard]] virtual bool has_data_to_keep() = 0;
+    // Returns the keys to look for in the snapshot, if accepts() has to decide on it.
+    [[nodiscard]] virtual std::optional<KeySample> keys_to_find() = 0;
+    [[nodiscard]] virtual bool accepts(const KeySample& searched) = 0;
     // Returns false if begin_snapshot() must wait. It is then asked again soon.
     [[nodiscard]] virtual bool prepare_to_load() = 0;
     // Commands follow from `place` on. `snapshot`: if there was one.

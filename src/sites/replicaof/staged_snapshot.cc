@@ -8,6 +8,7 @@ Status StagedSnapshot::add(std::string_view bytes, bool is_last) {
   if (const Status valid = verify(bytes, is_last); !valid) {
     return Error{valid.error().code, "its snapshot can't be read: " + valid.error().message};
   }
+  if (!is_stored_) return ok();
   const Status stored = file_.append(bytes);
   if (stored) return ok();
   return Error{stored.error().code, "its snapshot can't be stored: " + stored.error().message};
@@ -21,7 +22,8 @@ Status StagedSnapshot::verify(std::string_view bytes, bool is_last) {
     if (!found) return found.error();
     if (*found == Found::nothing) return ok();
     is_verified_ = *found == Found::end;
-    has_keys_ = has_keys_ || (!is_verified_ && verifier_.key().library.empty());
+    const loader::DumpKey& key = verifier_.key();
+    if (sample_ && !is_verified_ && key.library.empty()) sample_->note_offered(key.db, key.name);
   }
   const size_t trailer = input_.rest().size();
   if (is_last ? trailer == trailer_size_ : trailer <= trailer_size_) return ok();

@@ -73,10 +73,10 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
   }
 
   // Ends the connection, and begins a full sync on the next one.
-  void offer_snapshot(size_t size) {
+  void offer_snapshot(size_t size, std::string_view id = kMark) {
     sources[holder].hang_up();
     await_psync();
-    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", kMark, kFirstOffset, size));
+    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", id, kFirstOffset, size));
   }
 
   void fill_memory(size_t node) {
@@ -373,7 +373,7 @@ TEST_CASE("cluster replicaof: a failed transfer leaves the old data complete", "
 
 TEST_CASE("cluster replicaof: a received snapshot is loaded without its source", "[replica]") {
   FollowingMembers members;
-  members.copy(dump({{"old", "1"}}));
+  members.copy(dump({{"old", "1"}, {std::string(60, '0'), "1"}}));
   const std::string file = large_dump();
   members.offer_snapshot(file.size());
   members.say(file);
@@ -389,7 +389,7 @@ TEST_CASE("cluster replicaof: a full sync goes on while a follower awaits its co
   FollowingMembers members;
   members.copy(dump({{"old", "1"}}));
   const std::string file = dump({{"new", "2"}});
-  members.offer_snapshot(file.size());
+  members.offer_snapshot(file.size(), kId);
   DurableMachine::Client follower = members.machine(kHome).connect();
   members.machine(kHome).send(follower, {"PSYNC", "?", "-1"});
   members.run(20);
@@ -403,7 +403,7 @@ TEST_CASE("cluster replicaof: a promotion beside a full sync has all old or all 
   FollowingMembers members;
   members.copy(dump({{"old", "1"}}));
   const std::string file = large_dump();
-  members.offer_snapshot(file.size());
+  members.offer_snapshot(file.size(), kId);
   auto& world = members.world;
   for (const size_t other : {0, 2}) {
     world.network().set_quality(world.node(kHome).host(), world.node(other).host(),
@@ -701,13 +701,14 @@ TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", 
 TEST_CASE("cluster replicaof: the next holder knows that Redis has restarted empty", "[replica]") {
   FollowingMembers members(1);
   members.copy(dump({{"n", "1"}}));
-  members.offer_snapshot(dump({}).size());
-  members.say(dump({}));
+  const std::string emptied = dump({{"session", "1"}});
+  members.offer_snapshot(emptied.size());
+  members.say(emptied);
   members.run(500);
   CHECK(members.shows(0, "master_link_needs_operator:1"));
   members.kill(kHome);
   members.await_resume();
-  const std::string later = dump({{"later", "1"}});
+  const std::string later = dump({{"n", "0"}});
   members.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kMark, later.size(), later));
   members.run(1'000);
   CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n1\r\n");
