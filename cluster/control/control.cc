@@ -195,7 +195,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
   peers_.on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
   if (is_trusted && forming_.is_claim(report)) {
-    restart(StartMode::Kind::diverged,
+    restart(StartMode::Kind::claimed,
             fmt::format("it has created a cluster from an empty data directory, but {} at {} "
                         "belongs to another cluster, which has a member at this address",
                         report.node.name, report.address));
@@ -254,6 +254,12 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
 
 void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
   if (phase_ != Phase::member) return;
+  if (query.name.ends_with(claimed_suffix(self_.file.cluster_id)) &&
+      !QUORIS_PLANTED("control: a claim stops only the founder")) {
+    return restart(StartMode::Kind::claimed,
+                   "its cluster was created from an empty data directory, at the address of "
+                   "another cluster's member");
+  }
   fork_alarm_->on_query(query);
   const membership::Member* const seen = gossip_->find(query.number);
   const uint64_t down_us =

@@ -16,7 +16,7 @@ namespace quoris::control {
 
 // How a node starts. It restarts within its process to enter and leave quarantine.
 struct StartMode {
-  enum class Kind : uint8_t { normal, damaged, outdated, forgotten, diverged };
+  enum class Kind : uint8_t { normal, damaged, outdated, forgotten, diverged, claimed };
 
   Kind kind = Kind::normal;
   std::string cause{};  // for the log

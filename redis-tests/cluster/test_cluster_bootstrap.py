@@ -1,5 +1,6 @@
 """Nodes with the same seeds form one cluster, and the cluster secret changes node by node."""
 
+import os
 import unittest
 
 from support.cluster import DOWN_S, FORM_S, JOIN_S, START_S, ClusterTest
@@ -90,6 +91,33 @@ class SameSeeds(ClusterTest):
         for node in self.make(2, seeds=2, expect=()):
             node.begin()
         self.wait_for_log(node, "set bootstrap-expect and the same seeds on all nodes")
+
+
+@unittest.skipIf(quoris_is_oracle(), "Redis has no founder")
+class LateClaim(ClusterTest):
+    def test_it_stops_the_nodes_that_joined_until_the_operator_chooses(self):
+        cluster = self.cluster(3)
+        founder, *older = cluster.nodes
+        for node in cluster.nodes:
+            node.kill()
+        founder.wipe()
+        newer = [founder, cluster.add(), cluster.add()]
+        for node in newer:
+            node.begin()
+        cluster.wait_agreed(3, FORM_S, among=newer)
+        cluster.wait(lambda: newer[1].ask("SET", "key", "new") == "OK", "it serves", FORM_S)
+        older[0].begin()
+        cluster.wait(lambda: all("history-diverged" in (node.ask("INFO", "conditions") or "")
+                                 and "is in quarantine" in node.output() for node in newer),
+                     "all are in quarantine", FORM_S)
+        for node in newer:
+            self.assertIn("LOADING", node.reply("GET", "key"))
+        for node in (older[0], *newer):
+            node.kill()
+        for node in newer:
+            os.remove(os.path.join(node.data, "quoris.claimed"))
+            node.begin()
+        cluster.wait(lambda: newer[2].ask("GET", "key") == "new", "it serves again", FORM_S)
 
 
 @unittest.skipIf(quoris_is_oracle(), "Redis has no cluster secret")

@@ -13,7 +13,8 @@ std::string marker_path(const std::string& directory, DepartureMarker marker) {
 
 std::string_view departure_marker_name(DepartureMarker marker) {
   constexpr std::array<std::string_view, kDepartureMarkers.size()> kNames = {
-      "quoris.left", "quoris.removed", "quoris.clone", "quoris.outdated", "quoris.diverged"};
+      "quoris.left",     "quoris.removed",  "quoris.clone",
+      "quoris.outdated", "quoris.diverged", "quoris.claimed"};
   return kNames.at(static_cast<size_t>(marker));
 }
 

@@ -18,11 +18,12 @@ enum class DepartureMarker : uint8_t {
   copy,      // quoris.clone: the member was found running on another directory
   outdated,  // quoris.outdated: the node stays in quarantine until it rejoins
   diverged,  // quoris.diverged: the node stays in quarantine until an operator acts
+  claimed,   // quoris.claimed: the same, because its cluster has taken the place of another one
 };
 
-inline constexpr std::array kDepartureMarkers = {DepartureMarker::left, DepartureMarker::removed,
-                                                 DepartureMarker::copy, DepartureMarker::outdated,
-                                                 DepartureMarker::diverged};
+inline constexpr std::array kDepartureMarkers = {
+    DepartureMarker::left,     DepartureMarker::removed,  DepartureMarker::copy,
+    DepartureMarker::outdated, DepartureMarker::diverged, DepartureMarker::claimed};
 
 [[nodiscard]] std::string_view departure_marker_name(DepartureMarker marker);
 

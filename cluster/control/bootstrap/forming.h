@@ -5,7 +5,8 @@
 // A node with an empty directory and no seed cannot tell a first start from a lost disk. If its
 // cluster exists, the members keep calling its address. So the node first listens for such a call,
 // and exits if one comes. No member may be able to reach it, so it also waits until another node
-// joins it, unless it has bootstrap-expect 1. A call that comes later puts it in quarantine.
+// joins it, unless it has bootstrap-expect 1. A call that comes later puts it in quarantine,
+// and so all nodes that have joined it.
 #pragma once
 
 #include "base/log_limiter.h"

@@ -11,6 +11,7 @@ namespace quoris::control {
 namespace {
 
 constexpr std::array kQuarantineMarkers = {
+    std::pair(StartMode::Kind::claimed, DepartureMarker::claimed),
     std::pair(StartMode::Kind::diverged, DepartureMarker::diverged),
     std::pair(StartMode::Kind::outdated, DepartureMarker::outdated)};
 

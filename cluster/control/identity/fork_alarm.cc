@@ -15,6 +15,10 @@ constexpr uint64_t kRefusalMemoryUs = 5'000'000;
 
 }  // namespace
 
+std::string claimed_suffix(std::string_view cluster_id) {
+  return fmt::format("#claimed-{}{}", cluster_id, kDivergedSuffix);
+}
+
 void ForkAlarm::on_refused(const bus::RefusalReport& report) {
   if (report.notice.reason != bus::Refusal::outdated ||
       QUORIS_PLANTED("restore: a running fork is not reported"))

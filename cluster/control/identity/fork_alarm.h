@@ -16,6 +16,9 @@ namespace quoris::control {
 // Ends the name in the queries of a diverged node. No member has that name, so they change nothing.
 inline constexpr std::string_view kDivergedSuffix = "#diverged";
 
+// Ends that name if another cluster has claimed the founder's address. All members then stop.
+[[nodiscard]] std::string claimed_suffix(std::string_view cluster_id);
+
 class ForkAlarm {
  public:
   explicit ForkAlarm(const Context& context) : context_(context) {}

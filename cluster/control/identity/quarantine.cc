@@ -24,6 +24,10 @@ constexpr uint64_t kRejoinIntervalS = 3'600;
 constexpr unsigned kLeaderlessRoundsMax = 15'000'000 / kRejoinRoundUs;
 constexpr size_t kRejoinContactsMax = size_t{2} * topology::kNodeNumberMax;
 
+bool waits_for_operator(StartMode::Kind kind) {
+  return kind == StartMode::Kind::diverged || kind == StartMode::Kind::claimed;
+}
+
 std::string_view quarantine_cause(StartMode::Kind kind) {
   if (kind == StartMode::Kind::forgotten) return "the cluster has forgotten this node";
   return kind == StartMode::Kind::outdated ? "this node's data directory is an outdated copy"
@@ -59,16 +63,17 @@ Status Quarantine::load(const StartConfig& config) {
   }
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
   if (QUORIS_PLANTED("restore: a diverged node rejoins")) cause_ = StartMode::Kind::outdated;
-  if (cause_ == StartMode::Kind::diverged) {
-    query_.name += kDivergedSuffix;
+  if (waits_for_operator(cause_)) {
+    const bool is_claimed = cause_ == StartMode::Kind::claimed;
+    query_.name += is_claimed ? claimed_suffix(stored_.cluster_id) : std::string(kDivergedSuffix);
     context_.conditions.raise(Condition::history_diverged,
                               "this node is in quarantine: " + config.mode.cause);
     context_.conditions.raise(Condition::joining, "this node waits for an operator");
     context_.log.write(
         LogLevel::warning,
         "cluster: this node is in quarantine: {}. Its files may hold writes that the other nodes "
-        "lack, so it waits for an operator: see \"Restored volumes\" in docs/cluster.md",
-        config.mode.cause);
+        "lack, so it waits for an operator: see \"{}\" in docs/cluster.md",
+        config.mode.cause, is_claimed ? "Bootstrap" : "Restored volumes");
     return ok();
   }
   context_.log.write(
@@ -82,7 +87,7 @@ Status Quarantine::load(const StartConfig& config) {
 
 std::optional<std::string> Quarantine::run() {
   due_us_ = context_.now_us() + kRejoinRoundUs;
-  if (cause_ != StartMode::Kind::diverged) {
+  if (!waits_for_operator(cause_)) {
     std::string obstacle = cluster_obstacle();
     if (obstacle.empty()) {
       const Status committed = commit();

@@ -285,6 +285,20 @@ TEST_CASE("restores: a killed voter notices that its last commit is contradicted
   CHECK(cluster.marked_kind(2) == StartMode::Kind::diverged);
 }
 
+TEST_CASE("restores: a claimed founder takes its members into quarantine", "[control]") {
+  fails_with("control: a claim stops only the founder");
+  SnapshottedVoters cluster;
+  const auto kind = GENERATE(StartMode::Kind::claimed, StartMode::Kind::diverged);
+  TestNode& founder = cluster.world.node(0);
+  founder.kill();
+  founder.config.mode = {.kind = kind};
+  founder.lose_identity();
+  REQUIRE(founder.start());
+  cluster.world.advance_ms(3'000);
+  for (const size_t i : {1U, 2U})
+    CHECK(cluster.marked_kind(i) == (kind == StartMode::Kind::claimed ? kind : StartMode().kind));
+}
+
 TEST_CASE("restores: two elections from the same snapshots get different terms", "[control]") {
   fails_with("restore: a fork reuses a term");
   SnapshottedVoters cluster;
