@@ -6,6 +6,7 @@ import tempfile
 import unittest
 
 from support.cluster import AUTO_SPLIT, FORM_S, JOIN_S, values_of
+from support.fixtures.config_file import use_config
 from support.following import PATIENCE_S, FollowingTest, catch_up, full_syncs
 from support.harness import quoris_is_oracle
 from support.resp import Client
@@ -84,6 +85,21 @@ class DeclaredSettings(FollowingTest):
         self.wait_pending(cluster, False)
         self.assertEqual([works("gone", "a"), works("shop", "a"), works("shop", "b")],
                          [False, False, True])
+
+    def test_no_member_rewrites_its_file_with_a_revoked_password(self):
+        cluster = self.cluster(0, "--user", "admin on >admin ~* &* +@all")
+        for node in (first := cluster.add(), second := cluster.add()):
+            node.login = ("admin", "admin")
+            file = pathlib.Path(use_config(node, "requirepass leaked\n"))
+            node.begin()
+        cluster.wait_agreed(2, FORM_S)
+        second.call("CONFIG", "REWRITE")
+        first.call("CONFIG", "SET", "requirepass", "fresh")
+        cluster.wait(lambda: accepting(cluster, "leaked") == 0, "it is revoked", JOIN_S)
+        self.assertIn("has been revoked", second.reply("CONFIG", "REWRITE"))
+        second.call("CONFIG", "SET", "requirepass", "fresh")
+        second.call("CONFIG", "REWRITE")
+        self.assertIn('requirepass "fresh"', file.read_text())
 
     def test_a_deleted_user_line_is_applied_and_a_deleted_setting_is_reported(self):
         cluster = self.cluster(0)

@@ -27,6 +27,9 @@ namespace quoris::server {
 namespace {
 
 constexpr std::string_view kNoConfigFile = "ERR The server is running without a config file";
+constexpr std::string_view kRevokedPassword =
+    "ERR Rewriting config file: this node's requirepass has been revoked. Send it CONFIG SET "
+    "requirepass with the current password first";
 
 // Clients ask for it to detect a cluster. It is no setting here: it mirrors INFO's cluster_enabled.
 void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>& found) {
@@ -91,6 +94,19 @@ bool set_password_in_map(NodeContext& context, std::span<const Settings::Change>
   return true;
 }
 
+// A member knows only the hash of a password that was set through another node.
+bool would_write_revoked_password(Modules& node) {
+  const std::string& password = node.runtime.values().requirepass;
+  const RewriteForms forms = node.runtime.settings().rewrite_forms();
+  if (password.empty() || !has_default_user_in_map(node) ||
+      forms.contains(find_setting("requirepass"))) {
+    return false;
+  }
+  const access::User& user = *node.exec.rights().find(access::User::kDefaultName);
+  return !user.needs_no_password() &&
+         std::ranges::count(user.password_hashes(), access::hash_password(password)) == 0;
+}
+
 }  // namespace
 
 // The value of a setting that is a secret, or that is not known here: Redis's masterauth, a slip of
@@ -151,6 +167,7 @@ void handle_config_rewrite(NodeContext& context) {
     context.reply().error(kNoConfigFile);
     return;
   }
+  if (would_write_revoked_password(node)) return context.reply().error(kRevokedPassword);
   const auto failed = [&](const Error& error) {
     node.runtime.log().write(LogLevel::warning,
                              "CONFIG REWRITE failed: {}. The current settings were not saved; "
