@@ -21,7 +21,7 @@ def setUpModule():
 
 class ScriptUndo(ServerTest):
     ARGUMENTS = ("--script-memory-limit", "2mb", "--busy-reply-threshold", "20",
-                 "--notify-keyspace-events", "KA")
+                 "--notify-keyspace-events", "KA", "--enable-debug-command", "yes")
 
     def setUp(self):
         super().setUp()
@@ -56,6 +56,13 @@ class ScriptUndo(ServerTest):
                 self.assertRegex(reply, b"^-ERR.*not enough memory")
                 self.assertTrue(reply.endswith(UNDONE), reply)
                 self.assertEqual(self.state(), self.before)
+
+    def test_a_script_that_has_called_debug_is_undone(self):
+        self.client.call("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1)
+        self.addCleanup(self.client.call, "DEBUG", "SET-DISABLE-DENY-SCRIPTS", 0)
+        script = "redis.call('SET', 'string', 'new') redis.call('DEBUG', 'OBJECT', 'string') "
+        self.assertTrue(self.client.raw("EVAL", script + EXHAUST, 0).endswith(UNDONE))
+        self.assertEqual(self.state(), self.before)
 
     def test_the_next_script_has_its_memory_again(self):
         self.assertRegex(self.client.raw("EVAL", EXHAUST, 0), b"not enough memory")

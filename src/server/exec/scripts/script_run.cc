@@ -149,16 +149,12 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
       !memory_.admit(*command, arguments))
     return kNoMemoryForCommand;
   has_written_ = has_written_ || command->has(command::write);
-  if (command->spec->handler == nullptr && command->has(command::admin)) {
-    if (exec_.sequenced() == nullptr) {
-      // DEBUG may change the store without a Writer.
-      if (is_allowed_debug && !is_harmless_debug(arguments[1])) undo_.commit();
-    } else if (exec_.sequenced()->is_speculative()) {
-      // Its effect could not be undone. The script runs again, so nobody sees this error.
-      return std::string(errors::kNotInScript);
-    } else if (is_allowed_debug && !is_harmless_debug(arguments[1])) {
+  if (command->spec->handler == nullptr && command->has(command::admin) &&
+      exec_.sequenced() != nullptr) {
+    // Its effect could not be undone. The script runs again, so nobody sees this error.
+    if (exec_.sequenced()->is_speculative()) return std::string(errors::kNotInScript);
+    if (is_allowed_debug && !is_harmless_debug(arguments[1]))
       return refuse(command, std::string(errors::kDebugInTransaction));
-    }
   }
   if (is_flush(*command)) {
     log_flush(runtime_, exec_.dispatcher().reporter(), caller_, *command, "called in a script");
