@@ -367,6 +367,21 @@ bool ConnectionOrder::awaits_probes(Connection& connection, const OrderedWork& w
   return waits;
 }
 
+// While most replicas of a partition are down, no read at QUORUM succeeds. Its primary can still
+// tell that the write has run there or never will, so that it overwrites nothing later.
+Level ConnectionOrder::probe_level(PartitionIndex partition) const {
+  const topology::Partition* const entry = context_.entry(partition);
+  if (entry == nullptr || partition == sequencer() || context_.hint_delivery().hints().size() > 0 ||
+      QUORIS_PLANTED("order: a settled write fails its connection")) {
+    return Level::quorum;
+  }
+  const auto down = std::ranges::count_if(entry->replicas, [this](NodeNumber node) {
+    const topology::Member* const member = context_.map().find(node);
+    return member != nullptr && member->state == topology::MemberState::down;
+  });
+  return 2 * static_cast<size_t>(down) >= entry->replicas.size() ? Level::one : Level::quorum;
+}
+
 void ConnectionOrder::send_probe(Connection& connection, PartitionIndex partition) {
   QUORIS_REACHED("data: a probe settles a hint or an uncertain write");
   const uint64_t probe = coordinator_->last_id() + 1;
@@ -382,6 +397,7 @@ void ConnectionOrder::send_probe(Connection& connection, PartitionIndex partitio
   };
   coordinator_->submit({.connection = connection.id,
                         .partition = partition,
+                        .read = probe_level(partition),
                         .is_read = true,
                         .content = context_.transactions().empty_request()},
                        ended);

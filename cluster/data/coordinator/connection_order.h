@@ -169,6 +169,7 @@ class ConnectionOrder {
   [[nodiscard]] bool has_failed_probe(const Connection& connection, const OrderedWork& work) const;
   // Probes the unsettled partitions that the work must follow. Returns false if there are none.
   [[nodiscard]] bool awaits_probes(Connection& connection, const OrderedWork& work);
+  [[nodiscard]] Level probe_level(PartitionIndex partition) const;
   void send_probe(Connection& connection, PartitionIndex partition);
 
   void scan(Connection& connection);

@@ -64,6 +64,31 @@ TEST_CASE("transaction order: an uncertain write does not overwrite a later tran
   });
 }
 
+TEST_CASE("transaction order: a primary without replicas settles an uncertain write",
+          "[sim][stories]") {
+  tell("order: a settled write fails its connection", [] {
+    ScriptedCluster cluster({.replicas = {{"y", {kPrimaryY, kPrimaryX, kSequencer}}},
+                             .settings = {{"request-timeout", "3000"}}});
+    Connection& client = cluster.connect();
+    cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    client.send("SET x 1");
+    for (const Role replica : kReplicas) cluster.world().machine(replica).kill();
+    REQUIRE(client.replies() == "-UNCERTAIN");
+    return client.ask("SET y 1") == "OK";
+  });
+}
+
+TEST_CASE("transaction order: a connection goes on when its uncertain write's primary answers",
+          "[sim][stories]") {
+  ScriptedCluster cluster({.settings = {{"request-timeout", "1500"}}});
+  Connection& client = cluster.connect();
+  const Hold& write = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  client.expect("SET x 1", "-UNCERTAIN");
+  CHECK(client.ask("SET y 1").starts_with('-'));
+  cluster.release(write);
+  CHECK(client.ask("SET y 2") == "OK");
+}
+
 TEST_CASE("transaction order: a transaction waits behind one that needs a silent partition",
           "[sim][stories]") {
   tell("transactions: a request overtakes one that waits for a partition", [] {
