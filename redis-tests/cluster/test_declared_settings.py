@@ -90,7 +90,7 @@ class DeclaredSettings(FollowingTest):
         cluster = self.cluster(0, "--user", "admin on >admin ~* &* +@all")
         for node in (first := cluster.add(), second := cluster.add()):
             node.login = ("admin", "admin")
-            file = pathlib.Path(use_config(node, "requirepass leaked\n"))
+            file = use_config(node, "requirepass leaked\n")
             node.begin()
         cluster.wait_agreed(2, FORM_S)
         second.call("CONFIG", "REWRITE")
