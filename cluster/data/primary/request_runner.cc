@@ -66,8 +66,9 @@ Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
     return Verdict::answered;
   }
   const bool is_partly_there = state.passed({.synced = run.epoch, .count = run.first});
+  constexpr size_t kRecent = ReplicaState::kRecentEpochs;
   const bool is_forgotten =
-      state.past.size() == ReplicaState::kPastMax && state.past[0].epoch > run.epoch;
+      state.past.size() >= kRecent && state.past[state.past.size() - kRecent].epoch > run.epoch;
   return is_partly_there || is_forgotten ? Verdict::unknown : Verdict::absent;
 }
 

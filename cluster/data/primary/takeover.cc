@@ -287,7 +287,7 @@ void Takeover::take(const Choice& choice) {
   context_.peers().send(source_, Fetch{.where = {.partition = index_, .epoch = entry_.epoch},
                                        .request = replica_.begin_fetch(source_),
                                        .of = choice.position,
-                                       .state = replica_.state(),
+                                       .state = replica_.state().abridged(),
                                        .keys = context_.replica_store().size(index_)});
 }
 

@@ -24,8 +24,8 @@ constexpr uint64_t kCommitAnnouncementUs = 50'000;
 // its own.
 constexpr uint64_t kCommitRecordTicks = 2;
 
-// Returns the replica's change count at the end of `epoch`, or nothing if that is too long ago. A
-// replica that catches up from the backlog skips the epochs without changes.
+// Returns the replica's change count at the end of `epoch`, or nothing if all replicas have been in
+// sync since. A replica that catches up from the backlog skips the epochs without changes.
 std::optional<uint64_t> count_after_epoch(const ReplicaState& state, Epoch epoch) {
   if (state.position.synced <= epoch) return state.position.count;
   std::optional<uint64_t> count;

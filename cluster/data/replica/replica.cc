@@ -129,6 +129,13 @@ void Replica::persist_state(bool drops_parts) {
   context_.log_progress().note_written(index_, generation_, state_.position.count, true);
 }
 
+void Replica::log_state() {
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+}
+
 // --- epochs -------------------------------------------------------------------------------------
 
 void Replica::leave_stream(Epoch epoch) {
@@ -201,7 +208,7 @@ void Replica::report_position(NodeNumber primary) {
                          trust_flags();
   context_.peers().send(primary, PositionReport{.where = where(),
                                                 .request = request_ | flags,
-                                                .state = state_,
+                                                .state = state_.abridged(),
                                                 .keys = context_.replica_store().size(index_)});
 }
 
@@ -272,6 +279,12 @@ void Replica::begin_epoch(Epoch epoch) {
   persist_state(was_partial);
 }
 
+void Replica::forget_old_epochs() {
+  QUORIS_REACHED("data: a primary forgets old epochs");
+  state_ = state_.abridged();
+  log_state();
+}
+
 uint64_t Replica::begin_fetch(NodeNumber source) {
   leave_resync();
   fetch_source_ = source;
@@ -295,10 +308,7 @@ uint64_t Replica::add_own(std::string_view batch) {
 // Logs that this epoch has writes at ONE. No fsync is needed: the record precedes the first write.
 void Replica::claim_unreplicated() {
   state_.claim = state_.position;
-  ReplicaStore& replica_store = context_.replica_store();
-  replica_store.begin();
-  replica_store.keep(index_, state_, context_.now_ms());
-  replica_store.end();
+  log_state();
 }
 
 // Applies the next change, which was made in epoch `of`. Returns false if that fails.

@@ -121,6 +121,8 @@ class Replica {
   void fork_from(const Replica& parent);
   // Begins the epoch with this replica's data. Only the primary calls it.
   void begin_epoch(Epoch epoch);
+  // Shortens the history. The primary calls it while all replicas are in sync.
+  void forget_old_epochs();
   // Prepares a new primary to copy a more up-to-date replica. Returns the request number.
   uint64_t begin_fetch(NodeNumber source);
   // Proposes another primary in place of this one, whose takeover is unfinished.
@@ -277,6 +279,8 @@ class Replica {
   size_t take_deferred(NodeNumber primary);
   // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.
   void persist_state(bool drops_parts = false);
+  // Logs a change of the state for which no acknowledgement has to wait.
+  void log_state();
   void claim_unreplicated();
   void begin_resync(uint64_t count, unsigned bits);
   void change_in_resync(const Change& change, NodeNumber primary);

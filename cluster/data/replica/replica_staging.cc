@@ -110,6 +110,8 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   ReplicaState target = message.state;
   target.repair();
+  // Only a primary learns that old epochs are no longer needed. It must not get them back.
+  if (!state_.past.empty()) target.forget_before(state_.past.front().epoch);
   // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
   // may never finish. So the replica stays marked as truncated until begin_epoch().
   const bool is_fetched = target.position.synced != epoch_;

@@ -16,9 +16,21 @@ bool ReplicaState::passed(const Position& other) const {
 
 void ReplicaState::enter(Epoch epoch) {
   if (epoch == position.synced) return;
-  if (past.size() == kPastMax) past.erase(past.begin());
+  if (past.size() == kPastMax) past.erase(past.begin() + kPastMax / 2);
   past.push_back({.epoch = position.synced, .end = position.count});
   position.synced = epoch;
+}
+
+void ReplicaState::forget_before(Epoch epoch) {
+  if (past.size() <= kRecentEpochs) return;
+  const auto is_kept = [epoch](const PastEpoch& one) { return one.epoch >= epoch; };
+  past.erase(past.begin(), std::find_if(past.begin(), past.end() - kRecentEpochs, is_kept));
+}
+
+ReplicaState ReplicaState::abridged() const {
+  ReplicaState copy = *this;
+  copy.forget_before(position.synced);
+  return copy;
 }
 
 void ReplicaState::lose(Completeness to, const Position& claimed) {

@@ -41,8 +41,11 @@ struct PastEpoch {
 
 // A replica's metadata. It is written to the log, in order with the data.
 struct ReplicaState {
-  // How many past epochs are kept. A replica that has missed more can't catch up from the backlog.
-  static constexpr size_t kPastMax = 16;
+  // So many past epochs are always kept. Release 0.6.0 accepts no more.
+  static constexpr size_t kRecentEpochs = 16;
+  // Older ones are kept while a replica is away, which compares its commit position with them when
+  // it returns. At this limit the middle one goes, because that replica needs one of the oldest.
+  static constexpr size_t kPastMax = 1'024;
 
   Position position;
   Completeness completeness = Completeness::partial;
@@ -58,6 +61,12 @@ struct ReplicaState {
 
   // Moves the replica into the stream of `epoch`. Does nothing if it is there already.
   void enter(Epoch epoch);
+
+  // Drops the past epochs before `epoch`, except for the recent ones.
+  void forget_before(Epoch epoch);
+
+  // Returns a copy with only the recent epochs.
+  [[nodiscard]] ReplicaState abridged() const;
 
   // Marks the replica as truncated or partial: it may lack changes acknowledged up to `claimed`.
   void lose(Completeness to, const Position& claimed);

@@ -20,7 +20,7 @@ bool includes(const data::ReplicaState& replica_state, const data::Position& pos
   const auto ended =
       std::ranges::find(replica_state.past, position.synced, &data::PastEpoch::epoch);
   if (ended != replica_state.past.end()) return position.count <= ended->end;
-  return replica_state.past.size() == data::ReplicaState::kPastMax &&
+  return replica_state.past.size() >= data::ReplicaState::kRecentEpochs &&
          position.synced < replica_state.past.front().epoch;
 }
 

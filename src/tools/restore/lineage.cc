@@ -4,7 +4,7 @@
 
 namespace quoris::tools::restore {
 
-// A state lists only its last 16 epochs, so older states of surviving epochs extend the list.
+// A state may list only its recent epochs, so older states of surviving epochs extend the list.
 Lineage::Lineage(std::span<const Timeline> timelines, size_t partition) {
   std::vector<const data::ReplicaState*> states;
   for (const Timeline& timeline : timelines) {

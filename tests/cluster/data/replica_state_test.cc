@@ -35,7 +35,10 @@ TEST_CASE("place: a copy has passed where its epochs went, and nothing beside th
 TEST_CASE("place: only the last epochs are remembered", "[data]") {
   ReplicaState state = state_at(1, 1);
   for (uint64_t epoch = 2; epoch < 40; ++epoch) state.enter(Epoch{epoch});
-  CHECK(state.past.size() == ReplicaState::kPastMax);
+  state.forget_before(Epoch{10});
+  CHECK(state.past.front().epoch == Epoch{10});
+  state.forget_before(Epoch{40});
+  CHECK(state.past.size() == ReplicaState::kRecentEpochs);
   CHECK_FALSE(state.passed({.synced = Epoch{1}, .count = 1}));
   CHECK(is_valid(state));
 }

@@ -5,6 +5,7 @@
 
 #include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
 #include "tests/cluster/data/bench.h"
 #include "tests/cluster/data/story.h"
 
@@ -112,8 +113,38 @@ TEST_CASE("restores: a source may lack uncommitted changes and empty or old epoc
   CHECK_FALSE(lacks_committed(continued_from(5), own, mark));
   ReplicaState source = continued_from(4);
   CHECK(lacks_committed(source, own, mark));
-  for (uint64_t i = 0; i < ReplicaState::kPastMax; ++i) source.enter(Epoch{4 + i});
-  CHECK_FALSE(lacks_committed(source, own, mark));
+  for (uint64_t i = 0; i < ReplicaState::kRecentEpochs; ++i) source.enter(Epoch{4 + i});
+  CHECK_FALSE(lacks_committed(source.abridged(), own, mark));
+}
+
+TEST_CASE("restores: a mark is checked after any number of epochs", "[data]") {
+  const uint64_t end = GENERATE(uint64_t{4}, uint64_t{5});
+  ReplicaState source = continued_from(end);
+  for (uint64_t i = 0; i < 3 * ReplicaState::kPastMax; ++i) {
+    ++source.position.count;
+    source.enter(Epoch{4 + i});
+  }
+  CHECK(is_valid(source));
+  const Position mark{.synced = Epoch{1}, .count = 5};
+  CHECK(lacks_committed(source, state_at(Epoch{1}, 7), mark) == (end < 5));
+}
+
+TEST_CASE("restores: a member of 0.6.0 is sent only the recent epochs", "[data]") {
+  const bool is_old = GENERATE(false, true);
+  Bench bench;
+  bench.edit_map = [is_old](topology::ClusterMap& map) {
+    for (topology::Member& member : map.members) {
+      member.program = is_old && member.number == kSecond ? "0.6.0" : topology::kThisRelease;
+    }
+  };
+  ReplicaState state = state_at(Epoch{1}, 0);
+  for (uint64_t epoch = 2; epoch < 40; ++epoch) state.enter(Epoch{epoch});
+  bench.replicator->restore({state}, false, false);
+  for (int i = 0; i < 40; ++i) bench.begin_epoch(kSelf, kAll);
+  bench.open();
+  for (const NodeNumber node : {kSecond, kThird}) bench.report_position(node, state.abridged());
+  const size_t sent = bench.heard<InSync>(kSecond).at(0).state.past.size();
+  CHECK(sent == (is_old ? ReplicaState::kRecentEpochs : state.past.size() + 1));
 }
 
 }  // namespace

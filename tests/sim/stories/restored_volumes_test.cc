@@ -24,6 +24,18 @@ struct Restore {
   bool intact_saves = false;
 };
 
+// Passes the partition of x back and forth between kReplicas, with a write in each epoch.
+void change_primaries(ScriptedCluster& cluster, size_t times) {
+  if (times == 0) return;
+  Connection& client = cluster.connect();
+  for (size_t i = 0; i < times; ++i) {
+    cluster.set_primary("x", kReplicas[i % 2]);
+    client.expect("SET {x}other 1", "OK");
+  }
+}
+
+constexpr size_t kManyEpochs = data::ReplicaState::kRecentEpochs + 4;
+
 // Only kReplica1 and kPrimaryX have the last write of x, from a later epoch than the snapshot. Both
 // were killed a good 0.1 s later, and one of them is back on its snapshot. Under `always` the other
 // has lost power. The Raft leader keeps its majority.
@@ -77,9 +89,10 @@ struct RestoredVolume {
   }
 
   // The restored and the stale replica serve old data, and then the intact one returns.
-  bool quarantines(Role intact) {
+  bool quarantines(Role intact, size_t new_epochs = 0) {
     REQUIRE(read_after_starting({kReplica2, intact == kReplica1 ? kPrimaryX : kReplica1}, 12'000) ==
             "old");
+    change_primaries(cluster, new_epochs);
     REQUIRE(read_after_starting({intact}) == "old");
     cluster.run(4'000);
     control::Control* const node = machine(intact).control();
@@ -177,6 +190,32 @@ TEST_CASE("restores: the log of an idle node ends with one commit record", "[sim
 TEST_CASE("restores: a commit position survives a power cut", "[sim][stories]") {
   tell("restore: a start forgets the commit positions",
        [] { return RestoredVolume().quarantines(kPrimaryX); });
+}
+
+TEST_CASE("restores: a commit position counts after many primary changes", "[sim][stories]") {
+  tell("restore: old epochs are always forgotten",
+       [] { return RestoredVolume().quarantines(kPrimaryX, kManyEpochs); });
+}
+
+TEST_CASE("restores: a long absence is no alarm, and old epochs go after it", "[sim][stories]") {
+  ScriptedCluster cluster({.settings = {{"appendfsync", "always"}}});
+  cluster.connect().expect("SET x 1", "OK");
+  cluster.run(200);
+  cluster.kill({kPrimaryX});
+  change_primaries(cluster, kManyEpochs);
+  const PartitionIndex partition = cluster.partition_epoch("x").partition;
+  const auto replica_at = [&](Role node) -> const data::Replica& {
+    return replicator_of(cluster.world().machine(node))->partition(partition).replica();
+  };
+  CHECK(replica_at(kReplica1).state().past.size() > kManyEpochs);
+  cluster.start(kPrimaryX);
+  cluster.run(3'000);
+  CHECK(replica_at(kPrimaryX).is_in_sync());
+  change_primaries(cluster, 2);
+  cluster.run(200);
+  for (const Role node : {kPrimaryX, kReplica1, kReplica2}) {
+    CHECK(replica_at(node).state().past.size() <= data::ReplicaState::kRecentEpochs + 4);
+  }
 }
 
 TEST_CASE("restores: the last commit is logged without a further write", "[sim][stories]") {
