@@ -345,7 +345,7 @@ class Context {
   Backlog backlog_;
   ResyncScheduler scheduler_;
   StagingArea staging_{parts_};
-  DiscardedWrites discarded_writes_{parts_, replica_store_.layout(), staging_};
+  DiscardedWrites discarded_writes_{parts_, staging_};
   Mailbox mailbox_;
   HeldChanges held_changes_;
   PartitionSet touched_;

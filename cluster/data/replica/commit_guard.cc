@@ -121,15 +121,15 @@ bool CommitGuard::on_positions(const CommitPositions& message) {
 
 bool CommitGuard::admits(const InSync& message) {
   if (has_diverged_) return false;
-  // A quarantine needs a data directory.
-  if (context_.parts().disk == nullptr || !context_.parts().report_divergence) return true;
   const PartitionIndex index = message.where.partition;
-  const Partition& partition = *partitions_[raw(index)];
+  Partition& partition = *partitions_[raw(index)];
   const Position committed = committed_[raw(index)];
-  if (!partition.replica().awaits(message.where.epoch, message.request) ||
-      !lacks_committed(message.state, partition.replica().state(), committed)) {
+  if (!partition.replica().awaits(message.where.epoch, message.request)) return true;
+  const bool is_lacking = lacks_committed(message.state, partition.replica().state(), committed);
+  partition.replica().note_loses_committed(is_lacking);
+  // A quarantine needs a data directory.
+  if (!is_lacking || context_.parts().disk == nullptr || !context_.parts().report_divergence)
     return true;
-  }
   // A takeover hears only the present replicas.
   const bool is_explained = !topology::contains(partition.entry().replicas, context_.self()) ||
                             !topology::can_record_losses(context_.map()) ||

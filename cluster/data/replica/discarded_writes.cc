@@ -2,15 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <initializer_list>
-#include <iterator>
 #include <utility>
+#include <vector>
 
-#include "base/fault_point.h"
 #include "base/planted.h"
-#include "rdb/payload.h"
-#include "rdb/value_writer.h"
 
 namespace quoris::data {
 
@@ -18,159 +13,125 @@ namespace {
 
 constexpr std::string_view kDiscardedSuffix = ".aof";
 
-// The memory for the names of keys, of all partitions together and of each at least.
-constexpr size_t kNewestKeysBytes = size_t{1} << 20;
-constexpr size_t kNewestKeysBytesMin = size_t{4} << 10;
-
 // A file is closed after this time without another outvoted replica.
 constexpr uint64_t kDiscardedFileIdleUs = 60'000'000;
 
-// The file must not take the space that the resync and the log need.
-constexpr uint64_t kDiscardedFreeBytesMin = uint64_t{16} << 20;
-
-bool is_newer_key(const NewestKeys::Key& one, const NewestKeys::Key& other) {
-  return one.version > other.version;
-}
-
-void append_resp_command(std::string& out, std::initializer_list<std::string_view> words) {
-  fmt::format_to(std::back_inserter(out), "*{}\r\n", words.size());
-  for (const std::string_view word : words) {
-    fmt::format_to(std::back_inserter(out), "${}\r\n", word.size());
-    out.append(word).append("\r\n");
-  }
-}
-
-void append_restore(std::string& out, const store::Entry& entry) {
-  std::string payload;
-  rdb::append_value(payload, entry, [](size_t /*elements*/) {});
-  rdb::append_footer(payload);
-  const std::string expiry = std::to_string(entry.has_expiry() ? entry.expire_at_ms() : 0);
-  append_resp_command(out, {"RESTORE", entry.key(), expiry, payload, "ABSTTL"});
-}
+constexpr uint64_t kDiscardedWarningIntervalUs = 60'000'000;
 
 }  // namespace
 
-NewestKeys::NewestKeys(size_t partitions)
-    : bytes_max_(std::max(kNewestKeysBytes / partitions, kNewestKeysBytesMin)) {}
-
-void NewestKeys::add(store::Version version, DbIndex db, std::string_view name) {
-  const size_t bytes = sizeof(Key) + name.size();
-  if (bytes > bytes_max_) return;
-  if (bytes_ + bytes > bytes_max_ && version <= heap_.front().version) return;
-  heap_.push_back({.version = version, .db = db, .name = std::string(name)});
-  std::ranges::push_heap(heap_, is_newer_key);
-  for (bytes_ += bytes; bytes_ > bytes_max_; heap_.pop_back()) {
-    std::ranges::pop_heap(heap_, is_newer_key);
-    bytes_ -= sizeof(Key) + heap_.back().name.size();
-  }
+bool DiscardedWrites::is_enabled() const {
+  return parts_.disk != nullptr && parts_.journal.has_log() &&
+         !QUORIS_PLANTED("restore: an outvoted replica keeps nothing");
 }
 
-std::vector<NewestKeys::Key> NewestKeys::take() {
-  std::ranges::sort_heap(heap_, is_newer_key);
-  bytes_ = 0;
-  return std::exchange(heap_, {});
-}
-
-void DiscardedWrites::save_all(PartitionIndex partition) {
-  NewestKeys keys(raw(parts_.store.partitions()));
-  for (uint16_t number = 0; number < layout_.databases(); ++number) {
-    const DbIndex db = layout_.keyspace(partition, DbIndex{number});
-    store::Keyspace* const keyspace = parts_.store.find(db);
-    if (keyspace == nullptr) continue;
-    keyspace->scan(0, kNewestKeysBytes / sizeof(NewestKeys::Key),
-                   [&](const store::Entry& entry) { keys.add(entry.version(), db, entry.key()); });
+Status DiscardedWrites::append(Part& part, std::span<const std::string_view> pieces,
+                               uint64_t spare_bytes) {
+  // An operator may have moved the file away to make room.
+  if (file_ != nullptr && sync_ == nullptr && parts_.disk->is_lost(staging_.path_of(name_), 0)) {
+    file_.reset();
+    size_ = synced_ = 0;
+    ++generation_;
   }
-  save(partition, std::move(keys));
-}
-
-void DiscardedWrites::save(PartitionIndex partition, NewestKeys keys) {
-  if (parts_.disk == nullptr || !parts_.journal.has_log() ||
-      QUORIS_PLANTED("restore: an outvoted replica keeps nothing")) {
-    return;
-  }
-  std::string commands;
-  std::optional<DbIndex> selected;
-  for (const NewestKeys::Key& key : keys.take()) {
-    store::Keyspace* const keyspace =
-        layout_.holds_keys(key.db) ? parts_.store.find(key.db) : nullptr;
-    const store::Entry* const entry =
-        keyspace != nullptr ? keyspace->find(keyspace->hashed(key.name)) : nullptr;
-    if (entry == nullptr || entry->is_expired(parts_.now_ms())) continue;
-    const size_t before = commands.size();
-    if (size_ + before + entry->memory() > kDiscardedFileBytesMax) continue;
-    if (selected != key.db) {
-      append_resp_command(commands, {"SELECT", std::to_string(raw(layout_.number_of(key.db)))});
-    }
-    append_restore(commands, *entry);
-    if (size_ + commands.size() <= kDiscardedFileBytesMax) {
-      selected = key.db;
-    } else {
-      commands.resize(before);
-    }
-  }
-  if (commands.empty()) return;
-  QUORIS_REACHED("data: an outvoted replica saves its values");
-  if (const Status saved = append(commands); !saved) {
-    parts_.log(fmt::format(
-        "Partition {}: cannot keep a copy of the writes that this replica discards because the "
-        "primary lacks them: {}. The resync continues. Check the disk and its free space",
-        raw(partition), saved.error().message));
-  }
-}
-
-Status DiscardedWrites::append(std::string_view commands) {
+  if (part.file != nullptr && part.generation != generation_) return sync(part).value();
+  uint64_t bytes = 0;
+  for (const std::string_view piece : pieces) bytes += piece.size();
   const Result<uint64_t> free_bytes = parts_.disk->free_bytes(parts_.directory);
-  if (free_bytes && *free_bytes < commands.size() + kDiscardedFreeBytesMin) {
-    return Error{Errc::no_space, "the disk is almost full"};
+  if (free_bytes && *free_bytes < size_ + 2 * bytes + spare_bytes) {
+    return Error{Errc::no_space, "the disk has too little free space"};
   }
   if (file_ == nullptr) {
     if (Status begun = begin_file(); !begun) return begun;
   }
-  saved_us_ = parts_.now_us();
-  needs_sync_ = true;
-  Status written = file_->write_at(size_, std::span(&commands, 1));
-  if (written) {
-    size_ += commands.size();
-  } else {
+  written_us_ = parts_.now_us();
+  if (Status written = file_->write_at(size_, pieces); !written) {
     static_cast<void>(file_->truncate(size_));  // at worst the last command stays torn
+    return written;
   }
-  return written;
+  size_ += bytes;
+  part = {.file = file_, .end = size_, .generation = generation_};
+  return ok();
+}
+
+std::optional<Status> DiscardedWrites::sync(const Part& part) {
+  finish_sync();
+  if (part.file == nullptr) return ok();
+  if (part.generation != generation_) {
+    return Status(Error{Errc::io, "an fsync has failed, or the file was removed"});
+  }
+  if (part.end <= synced_) return ok();
+  if (sync_ == nullptr) {
+    syncing_ = size_;
+    sync_ = std::make_shared<std::optional<Status>>();
+    staging_.sync(file_, sync_);
+  }
+  if (QUORIS_PLANTED("restore: a discard does not wait for its file")) return ok();
+  return std::nullopt;
+}
+
+void DiscardedWrites::finish_sync() {
+  if (sync_ == nullptr || !sync_->has_value()) return;
+  if (std::exchange(sync_, nullptr)->value()) {
+    synced_ = syncing_;
+    return;
+  }
+  ++generation_;
+  size_ = synced_;
+  static_cast<void>(file_->truncate(size_));
+}
+
+void DiscardedWrites::note_failure(PartitionIndex partition, const Error& error) {
+  if (parts_.now_us() < next_warning_us_) return;
+  next_warning_us_ = parts_.now_us() + kDiscardedWarningIntervalUs;
+  parts_.log(fmt::format(
+      "Partition {}: cannot save all the writes that this replica discards because the primary "
+      "lacks them: {}. None of them is known to be committed, so the resync continues, and "
+      "{}*{} is incomplete. Check the disk and its free space",
+      raw(partition), error.message, kDiscardedPrefix, kDiscardedSuffix));
+}
+
+// Keeps the newest files, as far as they take less than the disk has free.
+Status DiscardedWrites::remove_old_files() {
+  Result<std::vector<std::string>> names = parts_.disk->list(parts_.directory);
+  if (!names) return names.error();
+  const Result<uint64_t> free_bytes = parts_.disk->free_bytes(parts_.directory);
+  size_t files = 0;
+  uint64_t bytes = 0;
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    if (!name->starts_with(kDiscardedPrefix) || !name->ends_with(kDiscardedSuffix)) continue;
+    const std::string path = staging_.path_of(*name);
+    if (const auto file = parts_.disk->open(path, Disk::Open::read)) {
+      if (const Result<uint64_t> size = (*file)->size()) bytes += *size;
+    }
+    const bool fits = files == 0 || !free_bytes || bytes <= *free_bytes;
+    if (++files < kDiscardedFilesMax && fits) continue;
+    if (Status removed = parts_.disk->remove(path); !removed) return removed;
+  }
+  return ok();
 }
 
 Status DiscardedWrites::begin_file() {
-  Result<std::vector<std::string>> names = parts_.disk->list(parts_.directory);
-  if (!names) return names.error();
-  std::erase_if(*names, [](const std::string& name) {
-    return !name.starts_with(kDiscardedPrefix) || !name.ends_with(kDiscardedSuffix);
-  });
-  for (size_t i = 0; i + kDiscardedFilesMax <= names->size(); ++i) {
-    if (Status removed = parts_.disk->remove(staging_.path_of((*names)[i])); !removed)
-      return removed;
-  }
-  const std::string name =
-      fmt::format("{}{:013}{}", kDiscardedPrefix, parts_.now_ms(), kDiscardedSuffix);
+  if (Status removed = remove_old_files(); !removed) return removed;
+  name_ = fmt::format("{}{:013}{}", kDiscardedPrefix, parts_.now_ms(), kDiscardedSuffix);
   Result<std::unique_ptr<File>> file =
-      parts_.disk->open(staging_.path_of(name), Disk::Open::create);
+      parts_.disk->open(staging_.path_of(name_), Disk::Open::create);
   if (!file) return file.error();
   file_ = std::move(file).value();
   if (parts_.topics != nullptr) {
     parts_.topics->write(LogLevel::notice,
                          "this node discards writes that the present primary lacks, as is usual "
                          "after a crash. It keeps their values in {}",
-                         name);
+                         name_);
   }
   return ok();
 }
 
 void DiscardedWrites::tick() {
-  if (file_ == nullptr || (sync_ != nullptr && !sync_->has_value())) return;
-  if (std::exchange(needs_sync_, false)) {
-    sync_ = std::make_shared<std::optional<Status>>();
-    staging_.sync(file_, sync_);
-  } else if (parts_.now_us() > saved_us_ + kDiscardedFileIdleUs) {
-    file_.reset();
-    size_ = 0;
-  }
+  finish_sync();
+  const bool is_unused = file_ != nullptr && sync_ == nullptr && file_.use_count() == 1;
+  if (!is_unused || parts_.now_us() <= written_us_ + kDiscardedFileIdleUs) return;
+  file_.reset();
+  size_ = synced_ = 0;
 }
 
 }  // namespace quoris::data

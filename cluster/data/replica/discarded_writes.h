@@ -1,76 +1,64 @@
-// DiscardedWrites: saves what an outvoted replica is about to lose in a resync.
+// DiscardedWrites: the file in which outvoted replicas save what a resync is about to discard.
 //
-// The file, discarded-<unix ms>.aof in the data directory, has a RESTORE command for each of the
-// newest values that the resync removes or replaces. The discarded changes made the newest of them.
-// The file is written before the data changes, and fsynced in the background. A node never reads
-// it, and a failure to write it doesn't hold up the resync.
-// docs/internals/restores.md, "Discarded writes".
+// The file, discarded-<unix ms>.aof in the data directory, holds RESP commands. All partitions that
+// are outvoted at about the same time share one. A node never reads it. staging/discard_saver.h
+// writes the commands. docs/internals/restores.md, "Discarded writes".
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "cluster/data/replica/replica_store.h"
 #include "cluster/data/staging/staging_area.h"
 
 namespace quoris::data {
 
 inline constexpr std::string_view kDiscardedPrefix = "discarded-";
 inline constexpr size_t kDiscardedFilesMax = 8;
-// Larger: more values are kept. Smaller: the event loop is blocked for less time.
-inline constexpr size_t kDiscardedFileBytesMax = size_t{4} << 20;
-
-// The keys with the highest versions among those that it is given.
-class NewestKeys {
- public:
-  struct Key {
-    store::Version version = store::kNoVersion;
-    DbIndex db{0};
-    std::string name;
-  };
-
-  // The node's `partitions` share one budget.
-  explicit NewestKeys(size_t partitions);
-
-  void add(store::Version version, DbIndex db, std::string_view name);
-  // Returns the keys, the newest first.
-  [[nodiscard]] std::vector<Key> take();
-
- private:
-  size_t bytes_max_;
-  size_t bytes_ = 0;
-  std::vector<Key> heap_;  // the oldest is on top
-};
 
 class DiscardedWrites {
  public:
-  DiscardedWrites(const ReplicatorParts& parts, const store::PartitionLayout& layout,
-                  StagingArea& staging)
-      : parts_(parts), layout_(layout), staging_(staging) {}
+  // A replica's part of the file. The file stays open while a part exists.
+  struct Part {
+    std::shared_ptr<File> file = nullptr;  // null until the first write
+    uint64_t end = 0;
+    uint64_t generation = 0;
+  };
 
-  // Saves the present values of these keys.
-  void save(PartitionIndex partition, NewestKeys keys);
-  // Saves some values of a partition that is about to be cleared.
-  void save_all(PartitionIndex partition);
+  DiscardedWrites(const ReplicatorParts& parts, StagingArea& staging)
+      : parts_(parts), staging_(staging) {}
+
+  // Returns false on a node without a log.
+  [[nodiscard]] bool is_enabled() const;
+
+  // Appends whole commands, if the disk then still has `spare_bytes` and the file's size free.
+  [[nodiscard]] Status append(Part& part, std::span<const std::string_view> pieces,
+                              uint64_t spare_bytes);
+  // Makes the part durable. Returns nothing while the fsync runs.
+  [[nodiscard]] std::optional<Status> sync(const Part& part);
+  // Logs that a replica continues without its whole part, at most once a minute.
+  void note_failure(PartitionIndex partition, const Error& error);
   void tick();
 
  private:
-  [[nodiscard]] Status append(std::string_view commands);
   [[nodiscard]] Status begin_file();
+  [[nodiscard]] Status remove_old_files();
+  void finish_sync();
 
   const ReplicatorParts& parts_;
-  const store::PartitionLayout& layout_;
   StagingArea& staging_;
-  // All partitions that are outvoted at about the same time share a file.
-  std::shared_ptr<File> file_;  // shared with the job that fsyncs it
+  std::shared_ptr<File> file_;  // shared with the parts, and with the job that fsyncs it
+  std::string name_;
   uint64_t size_ = 0;
-  uint64_t saved_us_ = 0;
-  bool needs_sync_ = false;
-  std::shared_ptr<std::optional<Status>> sync_;  // the job sets the result
+  uint64_t synced_ = 0;
+  uint64_t syncing_ = 0;     // the size that the running fsync covers
+  uint64_t generation_ = 0;  // incremented when written bytes are lost
+  uint64_t written_us_ = 0;
+  uint64_t next_warning_us_ = 0;
+  std::shared_ptr<std::optional<Status>> sync_;  // the running job sets the result
 };
 
 }  // namespace quoris::data

@@ -476,7 +476,7 @@ void Replica::on_tail(const TailChange& change, NodeNumber sender) {
 }
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {
-  resync_ = std::make_unique<Resync>(count, bits, context_.partitions());
+  resync_ = std::make_unique<Resync>(count, bits);
   enter(Phase::resyncing);
   // Estimate the average leaf size: a leaf holds between keys_of_leaf keys and twice as many.
   const size_t keys_of_leaf = size_t{context_.resync_sizes().keys_of_leaf} * 3 / 2;
@@ -558,7 +558,6 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
   for (uint32_t leaf = from; leaf < values.until; ++leaf) resync_->covered.add(leaf);
   const auto removed = replica_store.read(index_, removal);
   if (!removed) return fail(primary);
-  for (const store::Mutation& one : *removed) resync_->replaced.add(one.version, one.db, one.key);
   if (!receive_batch(StagedKind::removals, *removed, primary)) return;
   const auto put = replica_store.read(index_, values.batch);
   if (!put) return fail(primary);

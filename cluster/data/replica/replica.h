@@ -172,6 +172,10 @@ class Replica {
   // Records keys whose values a majority has outvoted. They are dropped as soon as the replica is
   // in sync, because a resync alone compares only versions.
   void note_damaged(const std::vector<std::string>& keys);
+
+  // Records whether the resync that is about to end discards committed changes.
+  void note_loses_committed(bool loses) { loses_committed_ = loses; }
+
   // Handles the last message of a resync. Returns true if the resync is now complete.
   [[nodiscard]] bool on_in_sync(const InSync& message, NodeNumber primary);
 
@@ -230,12 +234,10 @@ class Replica {
 
  private:
   struct Resync {
-    Resync(uint64_t at, unsigned bits, size_t partitions)
-        : count(at), covered(bits), replaced(partitions) {}
+    Resync(uint64_t at, unsigned bits) : count(at), covered(bits) {}
 
     uint64_t count;  // the number of the last change that was applied or skipped
     Covered covered;
-    NewestKeys replaced;    // of the old data
     RenamedKeys renamed;    // their values have not arrived
     uint32_t compared = 0;  // all leaves before this one have been compared
     uint32_t until = 0;     // the values of all leaves before this one have arrived
@@ -296,7 +298,7 @@ class Replica {
   void retry_later();
   void on_disk_error(const Error& error);
   [[nodiscard]] Worked continue_installation(NodeNumber primary);
-  [[nodiscard]] Result<std::vector<std::string>> first_staged_batches(const InSync& message) const;
+  [[nodiscard]] Result<std::vector<std::string>> first_staged_batches(const InSync& message);
   void fail(NodeNumber primary);
   void repair(NodeNumber primary, Divergence divergence);
   void note_repaired();
@@ -307,7 +309,8 @@ class Replica {
   void go_on_installing();
   void resume_installation(const ReplicaState& target);
   void arrive();
-  void save_discarded(const InSync& message);
+  [[nodiscard]] bool is_outvoted_by(const ReplicaState& source) const;
+  [[nodiscard]] bool saves_discarded(const InSync& message) const;
   [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);
 
   Context& context_;
@@ -339,6 +342,7 @@ class Replica {
   std::optional<NodeNumber> fetch_source_;  // of this epoch's latest fetch
   uint64_t successor_due_us_ = 0;
   std::optional<uint64_t> unconfirmed_since_us_;
+  bool loses_committed_ = false;
   bool awaits_room_ = false;  // position reports ask only for the size of the primary's replica
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
   std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends

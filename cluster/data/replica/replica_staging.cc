@@ -85,23 +85,32 @@ void Replica::on_disk_error(const Error& error) {
   retry_later();
 }
 
+// A replica has diverged if it kept writing as the primary after it had been replaced.
+bool Replica::is_outvoted_by(const ReplicaState& source) const {
+  return state_.completeness != Completeness::partial && !source.passed(state_.position);
+}
+
+bool Replica::saves_discarded(const InSync& message) const {
+  return is_outvoted_by(message.state) && context_.discarded_writes().is_enabled();
+}
+
 // Returns all batches of a small resync, and the first ones of a large resync.
-Result<std::vector<std::string>> Replica::first_staged_batches(const InSync& message) const {
-  if (resync_ == nullptr || message.is_empty) return std::vector<std::string>();
+Result<std::vector<std::string>> Replica::first_staged_batches(const InSync& message) {
+  const bool saves = saves_discarded(message);
+  if (message.is_empty && saves) {
+    begin_resync(message.state.position.count, 0);
+    const Status added =
+        resync_->staged->add(StagedKind::removals, context_.replica_store().flushes_of(index_));
+    if (!added) return added.error();
+  } else if (resync_ == nullptr || message.is_empty) {
+    return std::vector<std::string>();
+  }
   StagedBatches& staged = *resync_->staged;
-  // On a full node even a small resync needs an Installation, which can wait for memory.
-  if (!staged.is_small() || context_.staging().awaits_memory()) {
+  // Even a small resync needs an Installation if it has to wait for memory or for the saving.
+  if (!staged.is_small() || context_.staging().awaits_memory() || saves) {
     if (const Status closed = staged.close(); !closed) return closed.error();
   }
   return staged.peek(kSearchedBytesMax);
-}
-
-void Replica::save_discarded(const InSync& message) {
-  if (message.is_empty) {
-    context_.discarded_writes().save_all(index_);
-  } else if (resync_ != nullptr) {
-    context_.discarded_writes().save(index_, std::move(resync_->replaced));
-  }
 }
 
 // Returns true if the resync's data was applied now, and false if that failed or continues later.
@@ -117,12 +126,10 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
   const bool is_fetched = target.position.synced != epoch_;
   const Position claim = state_.is_complete() ? state_.position : state_.claim;
   if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
-  // A replica has diverged if it kept writing as the primary after it had been replaced.
-  const bool ran_alone =
-      state_.completeness != Completeness::partial && !target.passed(state_.position);
-  if (ran_alone) save_discarded(message);
+  const bool ran_alone = is_outvoted_by(message.state);
+  const bool saves = saves_discarded(message);
   std::unique_ptr<StagedBatches> staged;
-  if (resync_ != nullptr && !message.is_empty) staged = std::move(resync_->staged);
+  if (resync_ != nullptr && (!message.is_empty || saves)) staged = std::move(resync_->staged);
   if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
   resync_.reset();
   const bool is_large = staged != nullptr && !staged->is_small();
@@ -139,8 +146,11 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
     if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
     replica_store.end();
     if (ran_alone || state_.completeness == Completeness::partial) tombstones_ = tombstones;
+    auto saver = saves ? std::make_unique<DiscardSaver>(context_.discarded_writes(), replica_store,
+                                                        context_.parts(), index_, loses_committed_)
+                       : nullptr;
     installation_ = std::make_unique<Installation>(replica_store, context_.staging(), index_,
-                                                   target, std::move(staged));
+                                                   target, std::move(staged), std::move(saver));
     enter(Phase::installing);
     context_.scheduler().note_work(index_);
     return false;

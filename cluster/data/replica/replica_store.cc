@@ -168,17 +168,25 @@ std::optional<std::string> ReplicaStore::note(PartitionIndex partition, uint64_t
   return std::string(entry->string().bytes);
 }
 
+std::vector<Mutation> ReplicaStore::flushes_of(PartitionIndex partition) {
+  std::vector<Mutation> flushes;
+  for_each_keyspace(partition, [&](DbIndex db, const store::Keyspace& keyspace) {
+    if (keyspace.size() == 0) return;
+    flushes.push_back({.kind = MutationKind::flush,
+                       .db = db,
+                       .version = store_.versions().next(0),
+                       .key = {},
+                       .value = {}});
+  });
+  return flushes;
+}
+
 void ReplicaStore::clear(PartitionIndex partition) {
   QUORIS_ASSERT(is_writing_);
-  for_each_keyspace(partition, [this](DbIndex db, const store::Keyspace& keyspace) {
-    if (keyspace.size() == 0) return;
-    const bool is_good = write({.kind = MutationKind::flush,
-                                .db = db,
-                                .version = store_.versions().next(0),
-                                .key = {},
-                                .value = {}});
+  for (const Mutation& flush : flushes_of(partition)) {
+    const bool is_good = write(flush);
     QUORIS_ASSERT(is_good);
-  });
+  }
 }
 
 void ReplicaStore::split(const KeyLayout& keys, int64_t now_ms) {

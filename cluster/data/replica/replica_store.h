@@ -221,6 +221,9 @@ class ReplicaStore {
   size_t compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                  size_t& next, size_t bytes, size_t value_bytes, LeafValues& values);
 
+  // Returns the mutations that empty the partition.
+  [[nodiscard]] std::vector<store::Mutation> flushes_of(PartitionIndex partition);
+
   // Returns a batch that deletes `keys` (hashes, as in KeysOfLeaf) from leaves not yet in sync.
   [[nodiscard]] std::string removal_of(PartitionIndex partition, const Covered& covered,
                                        uint32_t from, uint32_t until, std::vector<uint64_t> keys);

@@ -23,12 +23,14 @@ constexpr uint64_t kInstallationReadRetryUs = 10'000'000;
 }  // namespace
 
 Installation::Installation(ReplicaStore& replica_store, StagingArea& area, PartitionIndex index,
-                           ReplicaState target, std::unique_ptr<StagedBatches> batches)
+                           ReplicaState target, std::unique_ptr<StagedBatches> batches,
+                           std::unique_ptr<DiscardSaver> saver)
     : replica_store_(replica_store),
       area_(area),
       index_(index),
       promise_({.target = std::move(target)}),
       batches_(std::move(batches)),
+      saver_(std::move(saver)),
       uses_file_(batches_ != nullptr && !batches_->fits_in_memory()),
       old_memory_(replica_store.memory(index)) {
   area.attach(note_memory_);
@@ -43,6 +45,7 @@ bool Installation::is_queued() const {
 Installation::State Installation::step(ReplicaState& state, int64_t now_ms) {
   if (!area_.has_log_room()) return State::waiting;
   file_only_bytes_.reset();
+  if (saver_ != nullptr) return save_discarded();
   replica_store_.begin();
   State progress = State::going_on;
   if (is_promised_) {
@@ -65,6 +68,16 @@ Installation::State Installation::fail(const Error& error) {
 }
 
 // --- before the commit ---------------------------------------------------------------------------
+
+Installation::State Installation::save_discarded() {
+  const Result<DiscardSaver::Step> done = saver_->step(*batches_);
+  if (!done) return fail(done.error());
+  if (done->state == DiscardSaver::Step::State::waiting) return State::waiting;
+  if (done->state == DiscardSaver::Step::State::through) saver_.reset();
+  area_.note_progress();
+  file_only_bytes_ = done->bytes;
+  return State::going_on;
+}
 
 Installation::State Installation::write_note(ReplicaState& state, int64_t now_ms) {
   const Result<StagedBatch> batch = batches_->pop();

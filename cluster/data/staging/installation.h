@@ -18,6 +18,7 @@
 
 #include "base/fields.h"
 #include "cluster/data/replica/replica_store.h"
+#include "cluster/data/staging/discard_saver.h"
 #include "cluster/data/staging/installation_file.h"
 
 namespace quoris::data {
@@ -25,9 +26,10 @@ namespace quoris::data {
 class Installation {
  public:
   // `target` is the state that the replica has once all `batches` are applied.
-  // REQUIRES: `batches` is not empty.
+  // A `saver` does its work first. REQUIRES: `batches` is not empty.
   Installation(ReplicaStore& replica_store, StagingArea& area, PartitionIndex index,
-               ReplicaState target, std::unique_ptr<StagedBatches> batches);
+               ReplicaState target, std::unique_ptr<StagedBatches> batches,
+               std::unique_ptr<DiscardSaver> saver = nullptr);
 
   enum class State : uint8_t { going_on, waiting, through, failed };
 
@@ -81,6 +83,7 @@ class Installation {
         kFields{};
   };
 
+  [[nodiscard]] State save_discarded();
   [[nodiscard]] State write_note(ReplicaState& state, int64_t now_ms);
   [[nodiscard]] State write_file(ReplicaState& state, int64_t now_ms);
   [[nodiscard]] State commit(ReplicaState& state, int64_t now_ms);
@@ -96,6 +99,7 @@ class Installation {
   PartitionIndex index_;
   Promise promise_;
   std::unique_ptr<StagedBatches> batches_;  // null after the commit
+  std::unique_ptr<DiscardSaver> saver_;     // null once nothing is left to save
   bool uses_file_;
   std::unique_ptr<InstallationWriter> writer_;
   std::vector<StagedKind> note_kinds_;  // unknown after a restart

@@ -73,6 +73,12 @@ Result<StagedBatch> StagedBatches::pop() {
   return StagedBatch{.kind = kind, .bytes = std::move(batch).value()};
 }
 
+Result<StagedBatch> StagedBatches::at(size_t index) const {
+  Result<std::string> batch = queue_.peek(index);
+  if (!batch) return batch.error();
+  return StagedBatch{.kind = kinds_[index], .bytes = std::move(batch).value()};
+}
+
 Result<std::vector<std::string>> StagedBatches::peek(size_t bytes) const {
   std::vector<std::string> batches;
   size_t found = 0;

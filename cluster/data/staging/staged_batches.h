@@ -37,6 +37,12 @@ class StagedBatches {
   // Returns copies of the first batches, until they have `bytes`.
   [[nodiscard]] Result<std::vector<std::string>> peek(size_t bytes) const;
 
+  // Returns the number of batches, without those that are still being filled.
+  [[nodiscard]] size_t count() const { return queue_.size(); }
+
+  // Returns a copy of a batch. REQUIRES: index < count().
+  [[nodiscard]] Result<StagedBatch> at(size_t index) const;
+
   [[nodiscard]] bool empty() const { return bytes() == 0; }
 
   [[nodiscard]] uint64_t bytes() const {

@@ -85,19 +85,6 @@ TEST_CASE("restores: a commit record shares the fsync of a write, or goes alone"
   CHECK(guard.take_record(true).empty());
 }
 
-TEST_CASE("restores: the newest of the replaced keys are kept, within a budget", "[data]") {
-  constexpr uint64_t kKeys = 1'000;
-  NewestKeys keys(256);
-  for (uint64_t i = 0; i < kKeys; ++i) {
-    keys.add(store::Version{i * 7 % kKeys + 1}, DbIndex{0}, fmt::format("key:{:04}", i));
-  }
-  keys.add(store::Version{2 * kKeys}, DbIndex{0}, std::string(size_t{1} << 20, 'k'));
-  const std::vector<NewestKeys::Key> kept = keys.take();
-  REQUIRE(kept.size() > 10);
-  REQUIRE(kept.size() < 100);
-  for (size_t i = 0; i < kept.size(); ++i) CHECK(raw(kept[i].version) == kKeys - i);
-}
-
 TEST_CASE("restores: a mark counts only as far as the recovered log reaches", "[data]") {
   tell("restore: a mark counts beyond the log", [] {
     const Position mark{.synced = Epoch{1}, .count = 9};

@@ -34,6 +34,19 @@ std::vector<std::string> staging_files(sim::SimEnv& env) {
   return names;
 }
 
+// Returns how often `text` is in the part of that file that would survive a power cut.
+size_t durably_discarded(sim::SimEnv& env, std::string_view text) {
+  size_t count = 0;
+  const auto names = env.disk().list("data");
+  for (const std::string& name : *names) {
+    if (!name.starts_with(kDiscardedPrefix)) continue;
+    const std::string saved = env.disk().durable_content("data/" + name).value_or("");
+    for (size_t at = saved.find(text); at != std::string::npos; at = saved.find(text, at + 1))
+      ++count;
+  }
+  return count;
+}
+
 // The receiver has the keys "old:*". The sender leads a newer epoch, is empty, and has no backlog.
 struct Pair : store::BatchListener {
   explicit Pair(size_t old_keys = kKeys) {
@@ -233,6 +246,42 @@ TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {
   pair.after_batch();
   pair.finish();
   CHECK(resumed > 20);
+}
+
+TEST_CASE("staging: all that a replica discards is on disk before its data changes", "[data]") {
+  fails_with("restore: a discard does not wait for its file");
+  const auto [old_keys, new_keys] =
+      GENERATE(table<size_t, size_t>({{1, 1}, {600, 0}, {5'000, 100}}));
+  Pair pair(old_keys);
+  pair.fill("new", new_keys, 10);
+  pair.env.disk().set_latency_us(100'000);
+  const uint64_t old_digest = digest_of(pair.receiver);
+  bool has_changed = false;
+  pair.after_batch = [&, restores = old_keys, deletes = new_keys] {
+    if (digest_of(pair.receiver) == old_digest || std::exchange(has_changed, true)) return;
+    CHECK(durably_discarded(pair.env, "$7\r\nRESTORE\r\n") == restores);
+    CHECK(durably_discarded(pair.env, "$3\r\nDEL\r\n") == deletes);
+  };
+  pair.run_until([&] { return pair.receiver.replica().is_in_sync(); });
+  CHECK(has_changed);
+  CHECK(digest_of(pair.receiver) == digest_of(pair.sender));
+}
+
+TEST_CASE("staging: without room for their copy, only uncommitted writes go", "[data]") {
+  fails_with("restore: committed writes are discarded unsaved");
+  const bool is_committed = GENERATE(false, true);
+  Pair pair;
+  pair.fill("new", 1, 10);
+  const Acknowledged committed{.where = {.partition = PartitionIndex{0}, .epoch = Epoch{1}},
+                               .count = kKeys};
+  if (is_committed) REQUIRE(pair.receiver.say(kSecond, CommitPositions{{committed}}));
+  const uint64_t old_digest = digest_of(pair.receiver);
+  pair.env.disk().set_capacity(100'000);
+  for (int i = 0; i < 60; ++i) pair.exchange();
+  CHECK((digest_of(pair.receiver) == old_digest) == is_committed);
+  pair.env.disk().heal();
+  pair.finish();
+  CHECK(durably_discarded(pair.env, "RESTORE") == (is_committed ? kKeys : 0));
 }
 
 TEST_CASE("staging: a replica with a damaged or missing file stays partial", "[data]") {
