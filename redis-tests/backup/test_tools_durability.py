@@ -97,10 +97,14 @@ class Durable(ToolTest):
                     says="not known to be on the target's disk")
         target.kill()
 
-    def test_a_user_who_may_not_ask_is_warned(self):
+    def test_a_user_who_may_not_ask_gets_no_success(self):
         target = self.start_target(start_quoris, "no")
         call(target, "ACL", "SETUSER", "default", "-waitaof")
-        self.load("restore", target, says="WARNING: the keys may not be on the target's disk")
+        self.load("copy", target, status=2, says="'waitaof'")
+        self.assertEqual(call(target, "DBSIZE"), 0)
+        for tool in ("restore", "import"):
+            call(target, "FLUSHALL")
+            self.load(tool, target, status=1, says="not known to be on the target's disk")
 
     def test_keys_share_their_fsyncs(self):
         cluster = self.start_sharded("always")

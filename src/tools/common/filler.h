@@ -77,7 +77,7 @@ class Filler {
   Client target_;
   Site site_{target_};
   SiteWriter writer_{site_};
-  FsyncWait fsync_{site_, print_};
+  FsyncWait fsync_{site_};
   OutcomeCheck outcome_{target_};
   LeftOut* left_out_ = nullptr;
   std::set<uint16_t> begun_;

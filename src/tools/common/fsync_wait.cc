@@ -50,6 +50,20 @@ Result<resp::Value> await_rewrite(Client& master) {
 
 }  // namespace
 
+Status FsyncWait::check_permission() {
+  return site_.for_each_master([](Client& master) -> Status {
+    const Result<resp::Value> info = master.call({"INFO"});
+    if (!info) return info.error();
+    if (info_field(*info, "aof_enabled") != "1" || info_field(*info, "quoris_version").empty())
+      return ok();
+    const Result<resp::Value> reply = master.call({"WAITAOF", "0", "0", "0"});
+    if (!reply) return reply.error();
+    const std::string_view error = resp::error_in(*reply);
+    if (!error.starts_with("NOPERM")) return ok();
+    return Error{Errc::invalid_argument, "target: " + std::string(error)};
+  });
+}
+
 Status FsyncWait::run() {
   awaited_.clear();
   tick_us_ = 0;
@@ -99,10 +113,8 @@ Status FsyncWait::ask_for_fsync(Client& master, uint64_t replicas) {
     if (!reply) return reply.error();
     const std::string_view error = resp::error_in(*reply);
     if (error.ends_with("appendonly is disabled.")) return ok();
-    if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command")) {
-      warn(error);
-      return ok();
-    }
+    if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command"))
+      return Error{Errc::invalid_argument, std::string(error)};
     if (!error.empty()) return Error{Errc::io, std::string(error)};
     const bool is_durable = reply->items.size() == 2 && reply->items[0].integer == 1 &&
                             std::cmp_greater_equal(reply->items[1].integer, replicas);
@@ -117,10 +129,6 @@ Status FsyncWait::rewrite_log(Client& master) {
   const Result<resp::Value> begun = master.call({"BGREWRITEAOF"});
   if (!begun) return begun.error();
   const std::string_view error = resp::error_in(*begun);
-  if (error.starts_with("NOPERM") || error.starts_with("ERR unknown command")) {
-    warn(error);
-    return ok();
-  }
   if (!error.empty() && !error.ends_with("already in progress"))
     return Error{Errc::invalid_argument, "BGREWRITEAOF: " + std::string(error)};
   const Result<resp::Value> info = await_rewrite(master);
@@ -128,11 +136,6 @@ Status FsyncWait::rewrite_log(Client& master) {
   if (info_field(*info, "aof_last_bgrewrite_status") == "ok") return ok();
   return Error{Errc::invalid_argument,
                format_host_port(master.address()) + " failed to rewrite its log"};
-}
-
-void FsyncWait::warn(std::string_view refusal) {
-  if (std::exchange(has_warned_, true)) return;
-  print_(fmt::format("WARNING: the keys may not be on the target's disk yet: {}", refusal));
 }
 
 }  // namespace quoris::tools

@@ -5,30 +5,28 @@
 // fsync, and under a policy without one it has the log rewritten. It skips a server without a log.
 #pragma once
 
-#include "tools/common/sinks.h"
 #include "tools/common/site.h"
 
 namespace quoris::tools {
 
 class FsyncWait {
  public:
-  // `site` and `print` outlive this.
-  FsyncWait(Site& site, const LineSink& print) : site_(site), print_(print) {}
+  // `site` outlives this.
+  explicit FsyncWait(Site& site) : site_(site) {}
 
-  // Fails if a master's disk doesn't take the writes. Warns, once, if this user may not find out.
+  // Fails if a Quoris with a log denies this user what run() needs. It doesn't wait.
+  [[nodiscard]] Status check_permission();
+  // Fails if a master's disk doesn't take the writes, or if this user may not find out.
   [[nodiscard]] Status run();
 
  private:
   [[nodiscard]] Status begin_at(Client& master);
   [[nodiscard]] Status ask_for_fsync(Client& master, uint64_t replicas);
   [[nodiscard]] Status rewrite_log(Client& master);
-  void warn(std::string_view refusal);
 
   Site& site_;
-  const LineSink& print_;
   std::vector<Client*> awaited_;  // the masters whose next periodic fsync is needed
   uint64_t tick_us_ = 0;          // the longest period of their timers
-  bool has_warned_ = false;
 };
 
 }  // namespace quoris::tools

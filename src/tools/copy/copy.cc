@@ -38,6 +38,7 @@ class CopyRun {
     Result<bool> fits = check_compatibility(source_, target_, env_.print);
     if (!fits) return fits;
     done = check_preconditions(source_, target_, options_.overwrites);
+    if (done) done = fsync_.check_permission();
     if (done) done = listen(source_, options_.follows);
     if (!done) return done.error();
     if (options_.only_checks) {
@@ -431,7 +432,7 @@ class CopyRun {
   Side target_;
   IndexCopier indexes_{source_, target_, options_.overwrites};
   KeyCopier copier_{source_, target_};
-  FsyncWait fsync_{target_.site(), env_.print};
+  FsyncWait fsync_{target_.site()};
   Census first_census_;  // of the source
   Phase phase_ = Phase::checking;
   std::set<DbIndex> databases_{DbIndex{0}};  // all that either side has used
