@@ -284,7 +284,11 @@ void Raft::go_on_with_handover() {
   }
   const bool is_caught_up = followers_.at(handover_->target).match() == last_index();
   if (!is_caught_up || now_us_ < handover_->ask_at_us) return;
-  const uint64_t promised_us = std::max(lease_until_us_, act_from_us_);
+  // A leader that still waits has granted nothing. If it passed its own lease on, frequent
+  // transfers would keep every leader waiting.
+  const bool has_acted =
+      now_us_ >= act_from_us_ || QUORIS_PLANTED("raft: each transfer prolongs the wait");
+  const uint64_t promised_us = std::max(has_acted ? lease_until_us_ : 0, act_from_us_);
   handover_->is_asked = true;
   handover_->ask_at_us = now_us_ + options_.heartbeat_us;
   send(handover_->target,

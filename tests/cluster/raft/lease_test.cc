@@ -5,6 +5,7 @@
 
 #include "tests/cluster/raft/lone_raft.h"
 #include "tests/cluster/raft/simulated_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::raft::testing {
 
@@ -196,6 +197,20 @@ TEST_CASE("handing over: the new leader waits for what was left, by its own cloc
     lone.become_leader();
     REQUIRE(lone.raft->may_act_from_us() == lone.now_us);
   }
+}
+
+TEST_CASE("handing over: a leader that still waits adds nothing to the wait", "[raft]") {
+  fails_with("raft: each transfer prolongs the wait");
+  LoneRaft lone(log_of({1}), 2);
+  lone.step(1, heartbeat(1));
+  lone.step(1, TimeoutNow{.term = Term{1}, .lease_left_us = 100'000});
+  lone.vote(3, Term{2}, false);
+  lone.acknowledge(3, raw(lone.raft->last_index()));
+  answer(lone, 3, 1);
+  REQUIRE(lone.raft->lease_until_us() > lone.raft->may_act_from_us());
+  REQUIRE(lone.raft->hand_over(lone.now_us, node(3)));
+  lone.take();
+  REQUIRE(lone.last<TimeoutNow>(3)->lease_left_us == lone.raft->may_act_from_us() - lone.now_us);
 }
 
 TEST_CASE("handing over: if the target can't be brought up to date the leader goes on", "[raft]") {
