@@ -1,5 +1,7 @@
 #include "cluster/control/local_status.h"
 
+#include "cluster/topology/features.h"
+
 namespace quoris::control {
 
 using membership::Notes;
@@ -27,7 +29,10 @@ void LocalStatus::publish(membership::Gossip& gossip, bool is_disk_failing) {
   if (map.shares_data()) {
     notes.flags |= loading_flags();
     notes.set_behind(count_of(published_.behind));
-    notes.set_redundancy(published_.redundancy);
+    membership::Redundancy redundancy = published_.redundancy;
+    redundancy.is_interrupted =
+        redundancy.is_interrupted && supports(map, topology::Feature::reported_interruptions);
+    notes.set_redundancy(redundancy);
   }
   gossip.set_notes(notes);
 }

@@ -282,9 +282,11 @@ void Member::set_behind(LogIndex map_version, uint32_t partitions, bool has_majo
       .map_version = map_version, .partitions = partitions, .has_majorities = has_majorities};
 }
 
-void Member::set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas) {
+void Member::set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas,
+                            bool is_interrupted) {
   control_->status().counts().redundancy = {.spare = spare_replicas,
-                                            .is_damaged = has_damaged_replicas};
+                                            .is_damaged = has_damaged_replicas,
+                                            .is_interrupted = is_interrupted};
 }
 
 void Member::set_loading(bool is_loading) { control_->set_loading(is_loading); }

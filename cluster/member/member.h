@@ -231,8 +231,9 @@ class Member final : public TurnHandler {
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions, bool has_majorities);
 
-  // Publishes this node's spare_replicas and has_damaged_replicas (see MemberDetails) to others.
-  void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas);
+  // Publishes these fields of this node's MemberDetails to others.
+  void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas,
+                      bool is_interrupted);
 
   // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port);

@@ -407,7 +407,8 @@ void Replication::tick_replicator() {
   renew_sequencer_epoch();
   const data::Replicator::Behind behind = replicator_->behind();
   parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
-  parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
+  parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas,
+                               !behind.has_majorities);
   const std::string_view tie = behind.has_tie ? condition_row(Condition::value_disputed).cause : "";
   parts_.member.conditions().set(Condition::value_disputed, std::string(tie));
   may_depart_ = !keeps_something();

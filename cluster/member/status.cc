@@ -38,6 +38,7 @@ std::string_view raft_part(const raft::Raft* raft, NodeNumber number) {
 void show_redundancy(const membership::Redundancy& redundancy, MemberDetails& details) {
   details.spare_replicas = redundancy.spare;
   details.has_damaged_replicas = redundancy.is_damaged;
+  details.is_interrupted = redundancy.is_interrupted;
 }
 
 size_t count_health(const membership::Gossip& gossip, Health health) {

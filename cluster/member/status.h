@@ -80,6 +80,8 @@ struct MemberDetails {
   std::optional<uint32_t> spare_replicas{};
   // True if a takeover on the member is waiting because replicas may have lost acknowledged writes.
   bool has_damaged_replicas = false;
+  // True if a partition that the member leads is in a takeover, or has no majority in sync.
+  bool is_interrupted = false;
   bool is_loading = false;  // the member has been reading its data from disk for some time
   uint64_t down_us = 0;     // for how long this node has seen the member down
 };

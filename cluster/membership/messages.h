@@ -59,6 +59,7 @@ struct Opinion {
 struct Redundancy {
   std::optional<uint32_t> spare{};
   bool is_damaged = false;
+  bool is_interrupted = false;
 };
 
 // What others want to know of a member, published by itself. Gossip carries it and does not look
@@ -86,7 +87,9 @@ struct Notes {
   static constexpr uint32_t kSpare = 0x7000;
   static constexpr uint32_t kDamaged = 0x8000;
   // Partitions that it leads and of which not all copies are in line, and one more; 0: not known.
-  static constexpr uint32_t kBehind = 0xFFFF'0000;
+  static constexpr uint32_t kBehind = 0x7FFF'0000;
+  // Redundancy::is_interrupted. Release 0.6.0 would take it for a part of kBehind.
+  static constexpr uint32_t kInterrupted = 1U << 31;
 
   uint64_t map_version = 0;     // of the cluster map that it has applied
   int64_t clock_offset_us = 0;  // ClusterTime::error_us()
@@ -109,13 +112,15 @@ struct Notes {
   [[nodiscard]] Redundancy redundancy() const {
     const uint32_t count = (flags & kSpare) >> 12U;
     return {.spare = count == 0 ? std::nullopt : std::optional(count - 1),
-            .is_damaged = (flags & kDamaged) != 0};
+            .is_damaged = (flags & kDamaged) != 0,
+            .is_interrupted = (flags & kInterrupted) != 0};
   }
 
   void set_redundancy(const Redundancy& redundancy) {
-    flags &= ~(kSpare | kDamaged);
+    flags &= ~(kSpare | kDamaged | kInterrupted);
     if (redundancy.spare) flags |= ((*redundancy.spare + 1) << 12U) & kSpare;
     if (redundancy.is_damaged) flags |= kDamaged;
+    if (redundancy.is_interrupted) flags |= kInterrupted;
   }
 
   bool operator==(const Notes&) const = default;

@@ -229,7 +229,7 @@ NodeNumber LeaderLoop::best_successor(const raft::Raft& raft,
   using membership::Notes;
   constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kHasHints |
                                  Notes::kBehind | Notes::kSpare | Notes::kDamaged | Notes::kEvicts |
-                                 Notes::kDraining | Notes::kIndexState;
+                                 Notes::kDraining | Notes::kIndexState | Notes::kInterrupted;
   const View view(*this, raft, gossip);
   const auto defects = [&](NodeNumber voter) {
     return std::pair(context_.health.is_degraded(voter), monitor_.unreached_by(voter).value_or(0));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/join_strings.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/topology/departures.h"
@@ -59,6 +60,17 @@ bool has_serving_majority(const member::ClusterView& view, const topology::Parti
   return 2 * static_cast<size_t>(serving) > partition.replicas.size();
 }
 
+// Only a primary knows whether its takeover has ended. A member that has not begun to lead any
+// partition reports no spare replicas.
+bool has_serving_primary(const member::ClusterView& view, const PlanStatus& shown,
+                         const topology::Partition& partition) {
+  const topology::Member* const primary = view.map().find(partition.primary.node);
+  const member::MemberDetails& details =
+      shown.details[static_cast<size_t>(primary - view.map().members.data())];
+  return (details.spare_replicas && !details.is_interrupted) ||
+         QUORIS_PLANTED("verdict: a takeover counts as service");
+}
+
 std::string effect_of_absences(const member::ClusterView& view, const PlanStatus& shown,
                                const Verdict& verdict) {
   const std::vector<topology::Partition>& partitions = view.map().partitions;
@@ -73,7 +85,9 @@ std::string effect_of_absences(const member::ClusterView& view, const PlanStatus
   // A node without a lease, or whose replicas wait for a takeover, can't vouch for the service.
   const bool is_in_doubt =
       verdict.has(Condition::no_lease) || verdict.has(Condition::replicas_not_in_sync);
-  const auto is_served = [&view](const auto& each) { return has_serving_majority(view, each); };
+  const auto is_served = [&](const auto& each) {
+    return has_serving_majority(view, each) && has_serving_primary(view, shown, each);
+  };
   if (verdict.is_unavailable || is_in_doubt || !std::ranges::all_of(partitions, is_served))
     return {};
   return "All keys are available at QUORUM. " + risk_of_next_failure(view, shown);

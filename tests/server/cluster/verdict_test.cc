@@ -106,6 +106,8 @@ TEST_CASE("verdict: a dead node is one cause, and the cluster says why it waits"
   JudgedMembers members(0);
   REQUIRE(members.ask(0, {"CONFIG", "SET", "heal-after", "5"}) == "+OK\r\n");
   members.kill(2);
+  members.await_only("n3 is DOWN", "no other node can take its replicas");
+  members.run(2'000);  // for the primary's report
   const ActiveCondition cause =
       members.await_only("n3 is DOWN", "no other node can take its replicas");
   CHECK(cause.effect ==

@@ -1,12 +1,14 @@
 // A replica's volume goes back to a snapshot, and must not erase the writes of an intact replica.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "base/conditions/table.h"
 #include "cluster/control/control.h"
 #include "cluster/data/replica/discarded_writes.h"
 #include "cluster/topology/losses.h"
+#include "monitoring/verdict/verdict.h"
 #include "persistence/paths.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/platform/volumes.h"
@@ -173,6 +175,27 @@ TEST_CASE("restores: two replicas serve by themselves after a power cut", "[sim]
   cluster.run(12'000);
   cluster.connect().expect("INCR x", "2");
   CHECK(topology::unacknowledged_losses(*newest_map(cluster.world())).partitions == 0);
+}
+
+TEST_CASE("restores: a spare calls no keys available while a takeover waits", "[sim][stories]") {
+  tell("verdict: a takeover counts as service", [] {
+    ScriptedCluster cluster({.settings = {{"appendfsync", "always"}}});
+    Connection& client = cluster.connect();
+    client.expect("SET x 1", "OK");
+    for (const Role node : {kPrimaryX, kReplica1, kReplica2}) cluster.cut_power(node);
+    cluster.run();
+    for (const Role node : kReplicas) cluster.start(node);
+    const auto claims_service = [&] {
+      server::Node& spare = *cluster.world().machine(kCoordinator).node();
+      return std::ranges::any_of(server::verdict_of(spare.modules()).conditions,
+                                 [](const auto& each) { return each.effect.starts_with("All"); });
+    };
+    cluster.run(7'000);
+    if (claims_service()) return false;
+    cluster.run(8'000);
+    client.expect("INCR x", "2");
+    return claims_service();
+  });
 }
 
 TEST_CASE("restores: the log of an idle node ends with one commit record", "[sim][stories]") {
