@@ -109,7 +109,9 @@ uint64_t sysfs_mount_number(dev_t device) {
 
 // Elsewhere a random number behind the words names the mount. It is valid while the inode has a
 // write hint, which Linux keeps only in memory. So an inode that was evicted counts as remounted.
-uint64_t drawn_mount_number(int file) {
+//
+// A file of release 0.6.0 has no number. It gets 0, which keeps the origin that it has stored.
+uint64_t drawn_mount_number(int file, bool is_unnumbered) {
   constexpr uint64_t kHint = RWH_WRITE_LIFE_NONE;  // it doesn't affect where blocks are placed
   uint64_t hint = 0;
   if (fcntl(file, F_GET_RW_HINT, &hint) != 0) return 0;
@@ -117,17 +119,20 @@ uint64_t drawn_mount_number(int file) {
   constexpr ssize_t kBytes = sizeof number;
   if (hint == kHint && pread(file, &number, kBytes, kMappedBytes) == kBytes) return number;
   std::random_device random;
-  number = std::uniform_int_distribution<uint64_t>()(random);
+  number = is_unnumbered ? 0 : std::uniform_int_distribution<uint64_t>()(random);
   if (pwrite(file, &number, kBytes, kMappedBytes) != kBytes) return number;
+  // A remount must not make the file unnumbered again.
+  if (is_unnumbered && fdatasync(file) != 0) return number;
   return fcntl(file, F_SET_RW_HINT, &kHint) == 0 ? number : 0;
 }
 
 // Changes when the file system loses its cache. The mount's own id would not do, because it also
 // changes with every restart of a container.
-uint64_t mount_number(int file, dev_t device) {
-  const uint64_t number = sysfs_mount_number(device);
+uint64_t mount_number(int file, const struct stat& state) {
+  const uint64_t number = sysfs_mount_number(state.st_dev);
   if (QUORIS_PLANTED("files: only ext4 and XFS show a remount")) return number;
-  return number != 0 ? number : drawn_mount_number(file);
+  return number != 0 ? number
+                     : drawn_mount_number(file, std::cmp_equal(state.st_size, kMappedBytes));
 }
 
 // A copy that replaces a deleted file often gets its inode number, but never its time of birth.
@@ -161,9 +166,9 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
   void* const page = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
   if (page == MAP_FAILED) return failed();
   handle_bus_errors();
-  const uint64_t origin = mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^
-                                   mount_number(file.get(), state.st_dev)) ^
-                          birth_number(file.get());
+  const uint64_t origin =
+      mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(file.get(), state)) ^
+      birth_number(file.get());
   const uint64_t file_id = mix_bits(state.st_ino) ^ birth_number(file.get());
   return std::unique_ptr<MappedWords>(
       std::make_unique<FileWords>(path, page, bytes, origin, file_id));

@@ -177,5 +177,26 @@ TEST_CASE("uv disk: mapped words show a remount on any file system", "[net]") {
   }
 }
 
+TEST_CASE("uv disk: mapped words of 0.6.0 keep their origin until a remount", "[net]") {
+  const TemporaryDirectory directory("/dev/shm");
+  const std::string path = directory.path + "/words";
+  Edge edge;
+  UvDisk disk(*edge.loop);
+  static_cast<void>(disk.map_words(path).value());
+  const auto origin_after_remount = [&] {
+    const uint64_t no_hint = 0;
+    REQUIRE(fcntl(FileDescriptor(open(path.c_str(), O_RDWR)).get(), F_SET_RW_HINT, &no_hint) == 0);
+    return disk.map_words(path).value()->origin();
+  };
+  const auto origin_without_number = [&] {
+    REQUIRE(truncate(path.c_str(), MappedWords::kCount * sizeof(uint64_t)) == 0);
+    return origin_after_remount();
+  };
+  const uint64_t origin = origin_without_number();
+  CHECK(origin_without_number() == origin);
+  CHECK(disk.map_words(path).value()->origin() == origin);
+  CHECK(origin_after_remount() != origin);
+}
+
 }  // namespace
 }  // namespace quoris::net
