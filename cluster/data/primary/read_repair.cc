@@ -26,6 +26,10 @@ constexpr uint32_t kAllParts = std::numeric_limits<uint32_t>::max();
 // A read on which only an unverified replica agrees waits this long for the other votes.
 constexpr uint64_t kWitnessWaitUs = 100'000;
 
+constexpr std::string_view kTiedValueReply =
+    "-UNAVAILABLE nothing was done: the replicas hold different values of a key, and none is known "
+    "to be correct (value-disputed). Replace or delete the key\r\n";
+
 bool are_cheap_to_hash(Context& context, PartitionIndex index, DbIndex database,
                        const std::vector<std::string>& keys, size_t reply_bytes) {
   size_t bytes = 0;
@@ -156,6 +160,7 @@ std::shared_ptr<ReadVerdict> ReadRepair::begin(ReadCheck message, size_t request
   message.hashes = value_hashes(context_, index_, message.database, message.keys, message.parts);
   for (const NodeNumber node : voters) peers.send(node, message);
   Check& open = checks_[last_id_];
+  open.is_one_command = !message.content.empty();
   open.keys = std::move(message.keys);
   open.votes[context_.self()].hashes = std::move(message.hashes);
   if (const auto source = unverified_source(context_, replica_)) {
@@ -217,7 +222,7 @@ bool ReadRepair::has_majority(const Check& check, size_t key, uint64_t hash,
   });
 }
 
-std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) {
+std::optional<std::vector<uint64_t>> ReadRepair::winners_of(Check& check) {
   const bool have_all_voted = std::ranges::all_of(
       entry_.replicas, [&](NodeNumber node) { return check.votes.contains(node); });
   std::vector<uint64_t> winners = check.votes.at(context_.self()).hashes;
@@ -233,7 +238,7 @@ std::optional<std::vector<uint64_t>> ReadRepair::winners_of(const Check& check) 
     const bool is_unanimous = std::ranges::all_of(
         check.votes, [&](const auto& vote) { return vote.second.hashes[i] == winners[i]; });
     if (is_unanimous || has_majority(check, i, winners[i], true)) continue;
-    if (check.awaited.empty()) note_tie(check.keys[i]);
+    if (check.awaited.empty()) note_tie(check, check.keys[i]);
     return std::nullopt;
   }
   return winners;
@@ -246,8 +251,11 @@ bool ReadRepair::awaits_witness(const Check& check) const {
          context_.busy().working_us() < check.since_us + kWitnessWaitUs;
 }
 
-void ReadRepair::note_tie(const std::string& key) {
+void ReadRepair::note_tie(Check& check, const std::string& key) {
   QUORIS_REACHED("data: a refill ties a vote on a value");
+  if (check.is_one_command && !std::exchange(check.is_decided, true)) {
+    *check.verdict = {.kind = ReadVerdict::Kind::replaced, .reply = std::string(kTiedValueReply)};
+  }
   const store::Mutation named{.kind = store::MutationKind::remove, .key = key, .value = {}};
   const std::string shown = format_keys({&named, 1});
   if (std::exchange(tied_key_, shown) == shown) return;

@@ -83,6 +83,7 @@ class ReadRepair {
         exempt;  // in-sync replicas that can't vote; they agree unless a vote differs
     std::shared_ptr<ReadVerdict> verdict;
     uint64_t since_us = 0;
+    bool is_one_command = false;  // so an error may replace its reply
     bool is_decided = false;
     bool awaits_witness = false;
   };
@@ -94,9 +95,9 @@ class ReadRepair {
   [[nodiscard]] bool has_majority(const Check& check, size_t key, uint64_t hash,
                                   bool needs_witnesses) const;
   // Returns the winning hash of each key, or nothing if more votes are needed or a key is tied.
-  [[nodiscard]] std::optional<std::vector<uint64_t>> winners_of(const Check& check);
+  [[nodiscard]] std::optional<std::vector<uint64_t>> winners_of(Check& check);
   [[nodiscard]] bool awaits_witness(const Check& check) const;
-  void note_tie(const std::string& key);
+  void note_tie(Check& check, const std::string& key);
   void count_votes(Check& check);
   void decide(Check& check, const std::vector<uint64_t>& winners);
   void step_down(const Check& check, const std::vector<uint64_t>& winners);

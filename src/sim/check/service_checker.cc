@@ -32,7 +32,7 @@ bool may_block(std::string_view command) {
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return command.starts_with(prefix); });
 }
 
-// A read at ALL of a tied key is refused until its timeout.
+// A read at ALL of a tied key is refused.
 bool has_tie(World& world) {
   for (size_t i = 0; i < world.nodes(); ++i) {
     const data::Replicator* const replicator = replicator_of(world.machine(i));

@@ -70,6 +70,16 @@ TEST_CASE("read repair: reads at other levels are not compared", "[data]") {
   CHECK(CheckedRead(Level::quorum).checks.empty());
 }
 
+TEST_CASE("read repair: a read of a tied value is told the cause", "[data]") {
+  CheckedRead read;
+  const ReadCheck& check = read.checks.at(0);
+  read.vote(kSecond, 1);
+  const ReadVote copy{.where = check.where, .id = check.id, .hashes = check.hashes, .reply = {}};
+  read.bench.say(kThird, ReadVoteOfCopy{copy, kSelf});
+  read.bench.say(kThird, MapCheckReply{.round = read.round});
+  CHECK_THAT(read.answer(), Catch::StartsWith("-UNAVAILABLE") && Catch::Contains("value-disputed"));
+}
+
 TEST_CASE("read repair: a small read from large values compares only versions", "[data]") {
   Bench bench;
   bench.names_keys = true;
