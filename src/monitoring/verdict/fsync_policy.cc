@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/conditions/table.h"
+#include "base/join_strings.h"
 #include "base/planted.h"
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/features.h"
@@ -52,15 +53,18 @@ persistence::DataDirectory* standalone_directory(NodeView& node) {
 void add_older_members_policy(const topology::ClusterMap& map, const SettingValues& values,
                               Verdict& verdict) {
   if (!map.shares_data() || tolerates_loss(values)) return;
-  const auto is_weak = [&map](const topology::Member& member) {
-    return !supports(member, topology::Feature::durable_default) &&
-           !is_configured_with_always(map, member);
-  };
-  const auto weak = std::ranges::find_if(map.members, is_weak);
-  if (weak == map.members.end()) return;
+  std::vector<std::string_view> weak;
+  for (const topology::Member& member : map.members) {
+    if (!supports(member, topology::Feature::durable_default) &&
+        !is_configured_with_always(map, member)) {
+      weak.push_back(member.name);
+    }
+  }
+  if (weak.empty()) return;
   verdict.add(Condition::not_durable,
-              weak->name + " runs " + weak->program +
-                  " without `appendfsync always`, so a power cut can lose acknowledged writes");
+              join_strings(weak, ", ") + (weak.size() == 1 ? " runs" : " run") +
+                  " the previous release without `appendfsync always`, so a power cut can lose "
+                  "acknowledged writes");
 }
 
 void FsyncPolicyWatch::record(NodeView& node) {

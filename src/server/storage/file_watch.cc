@@ -81,6 +81,7 @@ void FileWatch::check_data_files() {
   for (const persistence::StoredFile& file : data_files(false)) {
     if (!is_lost(file.name, file.size.value_or(1))) continue;
     log_loss(file.name);
+    lost_data_ = file.name + " was deleted or truncated";
     return durability_.saving().replace_files_before(durability_.renew_log());
   }
 }
@@ -132,7 +133,7 @@ void FileWatch::report(const Status& rewritten) {
   has_failed_ = !rewritten;
   std::string detail = rewritten ? "" : rewritten.error().message;
   if (rewritten && durability_.saving().lost_before())
-    detail = "a new snapshot is not complete yet";
+    detail = lost_data_ + ", and the snapshot that replaces it is not complete yet";
   runtime_.conditions().set(Condition::files_missing, detail);
 }
 
@@ -226,6 +227,7 @@ void FileWatch::end_file(const Status& status) {
   if (!persistence::parse_segment_name(name) && !persistence::parse_snapshot_name(name)) {
     damaged_.insert(name);
   } else if (durability_.directory()->keep_locked()) {
+    lost_data_ = name + " is damaged";
     durability_.saving().replace_files_before(durability_.renew_log());
   }
   static_cast<void>(check());

@@ -88,7 +88,8 @@ class FileWatch {
   uint64_t pass_began_ = 0;   // in ticks
   uint64_t pass_credit_ = 0;  // the bytes that a periodic pass may still read in this tick
   bool is_reading_ = false;   // a job is running
-  bool has_failed_ = false;   // in the last check
+  std::string lost_data_ = "a data file is lost";  // which one was lost last, and how
+  bool has_failed_ = false;                        // in the last check
   WeakSelf<FileWatch> self_{*this};
 };
 
