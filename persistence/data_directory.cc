@@ -75,8 +75,9 @@ Status DataDirectory::load(Rng& rng) {
   if (identity) {
     identity_ = std::move(identity).value();
     marked_ = identity_;
-    // The write that replaces the boot id, which is the evidence, also records the loss.
-    if (identity_.defers_fsync && !identity_.clean_end && !is_same_boot())
+    // The write that replaces the boot id and the origin, the evidence, also records the loss.
+    const bool is_remounted = notice_remount();
+    if (identity_.defers_fsync && !identity_.clean_end && (!is_same_boot() || is_remounted))
       marked_.has_possible_loss = true;
     last_end_ = find_last_end();
     const bool is_trusted =
@@ -113,6 +114,27 @@ LastEnd DataDirectory::find_last_end() const {
   const bool is_remounted = mark.identity().origin != recorded.origin &&
                             !QUORIS_PLANTED("restore: a remount counts as a kill");
   return is_remounted ? LastEnd::cache_lost : in_place;
+}
+
+// Returns true if the origin that watch_mount() has recorded is no longer the present one.
+bool DataDirectory::notice_remount() {
+  const MarkIdentity& recorded = identity_.end_mark;
+  if (recorded.file_id != 0 || recorded.origin == 0) return false;
+  if (!disk_.is_lost(join(path_, kEndMarkName), 0))
+    static_cast<void>(mount_witness_.open(disk_, path_));
+  const uint64_t origin = mount_witness_.identity().origin;
+  marked_.end_mark.origin = origin;
+  return origin != 0 && origin != recorded.origin &&
+         !QUORIS_PLANTED("loss: a standalone node misses a remount");
+}
+
+// After a failure only a reboot is noticed.
+void DataDirectory::watch_mount() {
+  if (std::exchange(watches_mount_, true) || mount_witness_.identity().origin != 0) return;
+  if (!mount_witness_.open(disk_, path_)) return;
+  Identity marked = marked_;
+  marked.end_mark = {.origin = mount_witness_.identity().origin};
+  static_cast<void>(write(std::move(marked)));
 }
 
 Status DataDirectory::confirm() {

@@ -20,6 +20,7 @@
 #include <string>
 
 #include "base/weak_self.h"
+#include "persistence/end_mark.h"
 #include "persistence/identity.h"
 #include "persistence/manifest.h"
 
@@ -103,6 +104,8 @@ class DataDirectory {
 
   [[nodiscard]] Status set_defers_fsync(bool defers);
   [[nodiscard]] Status acknowledge_loss();
+  // Lets a standalone node's next start notice a remount. Blocks the first time.
+  void watch_mount();
 
   // Locks the directory again if the lock's file was deleted, and blocks only then. Errors:
   // already_exists if another node has used it meanwhile; not_found if it was removed or moved.
@@ -117,6 +120,7 @@ class DataDirectory {
   [[nodiscard]] Status load(Rng& rng);
   [[nodiscard]] Status remove_leftovers();
   [[nodiscard]] LastEnd find_last_end() const;
+  [[nodiscard]] bool notice_remount();
   [[nodiscard]] Status mark(std::optional<LogPosition> clean_end, LogPosition durable_end,
                             Awaited awaited);
   [[nodiscard]] Status write(Identity identity);
@@ -129,6 +133,10 @@ class DataDirectory {
   Manifest manifest_;
   store::Version ceiling_ = store::kNoVersion;
   LastEnd last_end_ = LastEnd::clean;
+  // A standalone node keeps no mark in this file. It records only the file's origin, and keeps the
+  // file mapped, so that its inode stays cached.
+  EndMark mount_witness_;
+  bool watches_mount_ = false;
   bool is_new_ = false;
 };
 

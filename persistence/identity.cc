@@ -99,7 +99,7 @@ Status write_identity(Disk& disk, const std::string& directory, const Identity& 
   if (identity.clean_end) record.add(kCleanEnd, raw(*identity.clean_end));
   if (raw(identity.durable_end) > 0) record.add(kDurableEnd, raw(identity.durable_end));
   if (identity.awaited != Awaited::nothing) record.add(kAwaited, uint64_t{raw(identity.awaited)});
-  if (identity.end_mark.file_id != 0) {
+  if (identity.end_mark.file_id != 0 || identity.end_mark.origin != 0) {
     record.add(kEndMarkFile, identity.end_mark.file_id);
     record.add(kEndMarkOrigin, identity.end_mark.origin);
   }

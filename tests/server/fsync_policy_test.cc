@@ -67,6 +67,21 @@ TEST_CASE("fsync policy: a standalone node reports a power cut until it is ackno
   CHECK(verdict_at(machine).is_green());
 }
 
+TEST_CASE("fsync policy: a standalone node reports a remount") {
+  fails_with("loss: a standalone node misses a remount");
+  DurableMachine machine;
+  machine.set("appendfsync", "everysec");
+  REQUIRE(machine.start());
+  machine.kill();
+  machine.disk().remount(machine.rng);
+  REQUIRE(machine.start());
+  CHECK(verdict_at(machine).has(Condition::possible_loss));
+  CHECK(machine.ask({"CLUSTER", "ACKNOWLEDGE"}) == kOk);
+  machine.kill();
+  REQUIRE(machine.start());
+  CHECK(verdict_at(machine).is_green());
+}
+
 TEST_CASE("fsync policy: a kill, or a power cut after a stop, is no loss") {
   DurableMachine machine;
   machine.set("appendfsync", "everysec");

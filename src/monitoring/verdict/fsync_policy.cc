@@ -73,6 +73,7 @@ void FsyncPolicyWatch::record(NodeView& node) {
   const SettingValues& values = node.runtime.values();
   const bool defers =
       values.appendonly && values.appendfsync != AppendFsync::always && !tolerates_loss(values);
+  if (defers) directory->watch_mount();
   if (defers == directory->defers_fsync()) return deferred_end_.reset();
   if (const persistence::AppendLog* const log = node.storage.durability().log(); !defers && log) {
     if (!deferred_end_) deferred_end_ = log->appended();
@@ -101,7 +102,8 @@ void FsyncPolicyWatch::tick(NodeView& node) {
     return;
   }
   constexpr std::string_view kLoss =
-      "a power cut may have lost acknowledged writes, because `appendfsync` was not `always`";
+      "a power cut or a remount may have lost acknowledged writes, because `appendfsync` was not "
+      "`always`";
   conditions.raise(Condition::possible_loss, std::string(kLoss));
   node.runtime.log().write(LogLevel::warning, "{}. {}", kLoss,
                            condition_row(Condition::possible_loss).remedy);
