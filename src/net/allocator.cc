@@ -2,6 +2,7 @@
 
 #ifdef QUORIS_JEMALLOC
 #include <jemalloc/jemalloc.h>
+#include <unistd.h>
 
 #include <string_view>
 #else
@@ -105,7 +106,19 @@ uint64_t read_thread_heap_turnover() {
 void purge_allocator_pages() {
   mallctl("thread.tcache.flush", nullptr, nullptr, nullptr, 0);
   const std::string control = "arena." + std::to_string(MALLCTL_ARENAS_ALL) + ".purge";
-  mallctl(control.c_str(), nullptr, nullptr, nullptr, 0);
+  // jemalloc skips a purge while its background thread is in the middle of one, which takes long
+  // on a busy machine. A block that is freed just before shows whether it was skipped.
+  constexpr size_t kBlockBytes = 64 << 10;
+  constexpr int kAttemptsMax = 500;
+  constexpr useconds_t kPauseUs = 200;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    if (void* const block = mallocx(kBlockBytes, MALLOCX_TCACHE_NONE)) {
+      dallocx(block, MALLOCX_TCACHE_NONE);
+    }
+    mallctl(control.c_str(), nullptr, nullptr, nullptr, 0);
+    if (read_allocator_stats().free_pages < kBlockBytes) return;
+    usleep(kPauseUs);
+  }
 }
 
 namespace {

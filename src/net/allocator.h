@@ -20,6 +20,7 @@ namespace quoris::net {
 // See Host::thread_heap_turnover().
 [[nodiscard]] uint64_t read_thread_heap_turnover();
 
+// Returns all free pages to the system. Waits up to about 0.1 s for a purge in the background.
 void purge_allocator_pages();
 
 // Null where the allocator has no such thing.
