@@ -85,6 +85,9 @@ class Host {
   // Gives freed memory back to the system (MEMORY PURGE).
   virtual void purge_allocator() = 0;
 
+  // Releases the resident pages of code if they take more than `bytes`. Those in use come back.
+  virtual void release_code_above(uint64_t /*bytes*/) {}
+
   // Raises the limit on open files towards `wanted`, never lowers it; returns the limit in force.
   [[nodiscard]] virtual uint64_t raise_open_files(uint64_t wanted) = 0;
 };

@@ -89,6 +89,8 @@ uint64_t Process::thread_heap_turnover() { return read_thread_heap_turnover(); }
 
 void Process::purge_allocator() { purge_allocator_pages(); }
 
+void Process::release_code_above(uint64_t bytes) { code_pages_.release_above(bytes); }
+
 uint64_t Process::raise_open_files(uint64_t wanted) {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/host.h"
+#include "net/code_pages.h"
 
 namespace quoris::net {
 
@@ -26,10 +27,12 @@ class Process final : public Host {
   [[nodiscard]] uint64_t thread_heap_turnover() override;
   [[nodiscard]] Relocator* relocator() override;
   void purge_allocator() override;
+  void release_code_above(uint64_t bytes) override;
   [[nodiscard]] uint64_t raise_open_files(uint64_t wanted) override;
 
  private:
   HostFacts facts_;
+  CodePages code_pages_;
 };
 
 }  // namespace quoris::net

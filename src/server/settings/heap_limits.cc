@@ -8,8 +8,6 @@
 namespace quoris::server {
 namespace {
 
-// With its libraries, the resident code takes up to 17 MiB. The rest is for stacks and free pages.
-constexpr uint64_t kCodeAndStackBytes = 19 * kMiB;
 // A `memory-limit` that lacks its unit must leave enough to log in and correct it.
 constexpr uint64_t kCeilingMin = 12 * kMiB;
 constexpr uint64_t kWorkingMemoryMax = 256 * kMiB;

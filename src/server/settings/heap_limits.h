@@ -4,12 +4,19 @@
 
 #include <cstdint>
 
+#include "base/units.h"
 #include "server/settings/settings.h"
 
 namespace quoris::server {
 
 // Stands for no limit, and leaves room for sums.
 inline constexpr uint64_t kNoHeapLimit = uint64_t{1} << 60;
+
+// What `memory-limit` keeps for everything outside the heap. Near the limit, a node unmaps its code
+// whenever that takes more than kResidentCodeBytes, so the size of the program does not matter. The
+// rest is for stacks, static data, free pages, and code that runs before the next check.
+inline constexpr uint64_t kCodeAndStackBytes = 19 * kMiB;
+inline constexpr uint64_t kResidentCodeBytes = 12 * kMiB;
 
 struct HeapLimits {
   uint64_t ceiling = kNoHeapLimit;

@@ -26,6 +26,13 @@ void MemoryBudget::update() {
   const bool counts_only_data =
       values.maxmemory == 0 && !runtime_.gate().has(GateReason::following);
   unchecked_store_bytes_ = counts_only_data ? net_growth(limits_.data, other_data) : 0;
+  release_code_for(0);
+}
+
+void MemoryBudget::release_code_for(uint64_t bytes) {
+  if (shortage(bytes + 2 * kCodeAndStackBytes) > 0) {
+    runtime_.host().release_code_above(kResidentCodeBytes);
+  }
 }
 
 void MemoryBudget::accept_present_data() {
@@ -101,6 +108,7 @@ void MemoryBudget::release_free_pages_for(uint64_t bytes) {
   if (bytes <= ceiling() / 16 && !may_pass) return;
   purged_bytes_ = freed;
   host.purge_allocator();
+  release_code_for(std::min(bytes, kNoHeapLimit));
   if (may_pass) note_allocator(host.allocator_stats());
 }
 

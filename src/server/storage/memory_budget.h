@@ -104,6 +104,7 @@ class MemoryBudget {
   friend class MemoryPromise;
 
   [[nodiscard]] bool shed_for(uint64_t bytes, const MemoryAsker& asker);
+  void release_code_for(uint64_t bytes);
 
   Runtime& runtime_;
   Storage& storage_;
