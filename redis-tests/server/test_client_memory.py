@@ -138,6 +138,12 @@ class ThreeNodes(Checks, ClusterTest):
         self.expect(replica, "disconnected", "subscribe")
         self.expect(primary, "refused", "publish")
 
+    def test_a_large_read_needs_no_memory_for_forwarding_at_the_primary(self):
+        primary = self.connect(self.start()[0])
+        for number in range(500):
+            primary.call("SET", number, PAGE)
+        self.assertTrue(primary.call("MGET", *range(180)) == [PAGE] * 180)
+
     def test_a_message_larger_than_the_queue_of_a_link_arrives(self):
         primary, replica, _ = self.start("--memory-limit", "1gb")
         subscriber = self.connect(replica, "SUBSCRIBE", "news")

@@ -150,6 +150,14 @@ class OneNode(Limited):
         self.assertIn(b"memory", client.raw("EVAL", "return #string.rep('x', 1e8)", 0))
         self.check_memory()
 
+    def test_a_sort_may_use_the_free_memory(self):
+        client = self.start()
+        fill(client, "string", 30)
+        for first in range(0, 250_000, 5000):
+            client.call("RPUSH", "ids", *range(first, first + 5000))
+        self.assertEqual(client.call("SORT", "ids", "DESC", "LIMIT", 0, 1), [b"249999"])
+        self.check_memory()
+
     def test_a_refused_pop_keeps_its_elements(self):
         client = self.start()
         for group, *words in (("list", "LPOP", "k", 99), ("set", "SPOP", "k", 99),

@@ -66,6 +66,18 @@ class MemoryClaim {
 
   bool add(uint64_t bytes) { return grow_to(bytes_ + bytes); }
 
+  // Claims an allocation that is never moved, such as a reserved vector or an item of a deque. It
+  // asks only for these bytes, and for an eighth of the earlier ones in advance.
+  bool add_fixed(uint64_t bytes) {
+    fixed_bytes_ += bytes;
+    if (fixed_bytes_ <= granted_fixed_bytes_) [[likely]]
+      return !is_refused_;
+    const uint64_t advance = std::max((fixed_bytes_ - bytes) / 8, kUncheckedBytesMax);
+    granted_fixed_bytes_ = fixed_bytes_ + advance;
+    // The allocator may round a size up by a quarter.
+    return ask(bytes + advance + advance / 4);
+  }
+
   // Claims bytes that will become stored data. Making them allocates `allocated` bytes.
   bool keep(uint64_t bytes, uint64_t allocated) {
     kept_bytes_ += bytes;
@@ -90,6 +102,8 @@ class MemoryClaim {
   uint64_t bytes_ = 0;
   uint64_t kept_bytes_ = 0;
   uint64_t granted_bytes_ = kUncheckedBytesMax;
+  uint64_t fixed_bytes_ = 0;
+  uint64_t granted_fixed_bytes_ = kUncheckedBytesMax;
   bool is_refused_ = false;
 };
 

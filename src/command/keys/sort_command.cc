@@ -195,14 +195,14 @@ class Sorter {
 
   // Returns null if there is no memory for a copy.
   const std::string* own(std::string_view text) {
-    if (!claim_.add(sizeof(std::string) + text.size())) return nullptr;
+    if (!claim_.add_fixed(sizeof(std::string) + text.size())) return nullptr;
     return &owned_.emplace_back(text);
   }
 
   // Reads a part of the collection in its own order. A set has no order to reverse.
   void read(const Entry& entry, const SortWindow& window, bool is_reversed) {
     const size_t count = window.end - window.begin;
-    if (count == 0 || !claim_.add(count * sizeof(Sorted))) return;
+    if (count == 0 || !claim_.add_fixed(count * sizeof(Sorted))) return;
     elements_.reserve(count);
     const auto take = [&](const StringView& element) {
       return add(element) && elements_.size() < count;
@@ -290,9 +290,14 @@ void store_result(DataContext& context, const SortOptions& options,
                   const std::vector<Sorted>& result) {
   std::vector<std::string> items;
   MemoryClaim claim(context.memory());
+  const size_t count = result.size() * std::max<size_t>(1, options.gets.size());
+  if (!claim.add_fixed(count * sizeof(std::string))) {
+    return context.reply().error(kNoMemoryForCommand);
+  }
+  items.reserve(count);
   ResultSize size{.type = Type::list};
   for_each_reply(context, options, result, [&](std::optional<std::string_view> item) {
-    if (!claim.add(sizeof(std::string) + item.value_or("").size())) return false;
+    if (!claim.add_fixed(item.value_or("").size())) return false;
     size.add(items.emplace_back(item.value_or("")).size());
     return true;
   });

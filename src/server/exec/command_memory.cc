@@ -147,7 +147,7 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
   const uint64_t written = parts_.reply.out().size();
   const uint64_t total = written + more_bytes;
   const bool is_large = total > parts_.runtime.values().memory_limit / 16;
-  const bool is_forwarded = parts_.caller.session() == nullptr;
+  const bool is_forwarded = parts_.caller.client_session() == nullptr;
   return is_forwarded && is_large ? more_bytes + kForwardedCopies * total
                                   : net_growth(total, size_before());
 }
