@@ -15,9 +15,6 @@ namespace quoris::resp {
 
 namespace {
 
-// Readers at work between a read and the end of its turn, whose buffers a thread keeps: 4 MiB.
-constexpr size_t kPooledMax = 256;
-
 // What a pooled reader keeps of its vectors (8 KiB and 6 KiB); bigger ones are freed.
 constexpr size_t kKeptArguments = 512;
 constexpr size_t kKeptCommands = 256;

@@ -40,6 +40,8 @@ class RequestReader {
   static constexpr size_t kInlineMax = 64UL * 1024;
   // What is read at once when nothing is known of the request's size.
   static constexpr size_t kReadSize = 16UL * 1024;
+  // Readers at work between a read and the end of its turn, whose buffers a thread keeps: 4 MiB.
+  static constexpr size_t kPooledMax = 256;
   // A buffer above this is given back as soon as little of it is used, not only when idle.
   static constexpr size_t kKeptMax = 256UL * 1024;
   // Most arguments of one command, and what an unauthenticated client may send.

@@ -102,4 +102,28 @@ TEST_CASE("memory budget: without maxmemory, data stops growing and is never evi
   CHECK(client.ask({"SET", "k", "v"}) == "+OK\r\n");
 }
 
+TEST_CASE("memory budget: a burst of clients takes no buffer for each", "[budget]") {
+  fails_with("memory: a burst keeps its input buffers");
+  constexpr size_t kClients = 2000;
+  TestNode node;
+  std::vector<TestClient> clients;
+  uint64_t input = 0;
+  for (size_t i = 0; i < kClients; ++i) {
+    clients.push_back(node.connect());
+    clients.back().send_request({"INCR", "hits"});
+    input += clients.back().session().input_memory();
+  }
+  CHECK(input < 8 * kMiB);
+  // Commands read the CPU clock only through INFO, which thereby observes the middle of the turn.
+  uint64_t output = 0;
+  node.host().on_cpu_clock = [&] {
+    for (TestClient& client : clients) output += client.session().output_memory();
+  };
+  clients.back().send_request({"INFO", "cpu"});
+  node.turn();
+  CHECK(output > 0);
+  CHECK(output < 8 * kMiB);
+  CHECK(clients.back().received().starts_with(":2000\r\n"));
+}
+
 }  // namespace quoris::server

@@ -256,7 +256,7 @@ void Replies::flush_early() {
   constexpr uint32_t kUncheckedBatches = 16;
   if (++batches_ % kUncheckedBatches == 0) connections_.client_memory().shed_excess();
   size_t waiting = 0;
-  for (Session* session : marked_) waiting += session->out().size();
+  for (Session* session : marked_) waiting += session->out().memory();
   if (waiting < kEarlyFlush) return;
   storage_.outbox().end_turn();
   // Flushing a session may close others, which marks them.

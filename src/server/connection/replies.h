@@ -152,7 +152,7 @@ class Replies {
  private:
   template <class Bytes>
   void fill_with(SlotId slot, Bytes&& bytes);
-  // Replies of this many bytes are handed on before the turn's end.
+  // Replies that take this much memory are handed on before the turn's end.
   static constexpr size_t kEarlyFlush = 4UL * 1024 * 1024;
 
   // Ends the connection where the reply would stand. False: there is none that could notice.

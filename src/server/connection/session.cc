@@ -97,6 +97,12 @@ void Session::on_read(size_t count) {
   stats.input_bytes += count;
   ++stats.reads;
   parse(count);
+  // Thousands of clients may send a short command in one turn, and must not take a buffer each.
+  if (connections_.clients().ready().size() > resp::RequestReader::kPooledMax && !is_running() &&
+      !reader_.commands().empty() && !QUORIS_PLANTED("memory: a burst keeps its input buffers"))
+      [[unlikely]] {
+    reader_.shrink();
+  }
 }
 
 void Session::parse(size_t count) {
