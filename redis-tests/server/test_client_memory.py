@@ -8,6 +8,7 @@ from support.cluster import ClusterTest
 from support.harness import quoris_is_oracle, start_quoris, wait_until
 from support.metrics import read_metrics
 from support.ports import free_port
+from support.process_memory import anonymous_bytes, send_queue_bytes
 from support.resp import Closed, encode
 
 MIB = 2**20
@@ -105,6 +106,16 @@ class OneNode(Checks, unittest.TestCase):
         self.connect(self.node, "MONITOR")
         self.assertEqual(self.client.call("EXISTS", bytes(16 * MIB)), 0)
         self.expect(self.node, "disconnected", "monitor")
+
+    def test_the_send_queues_of_stalled_subscribers_count(self):
+        self.client.pipeline([("SETRANGE", number, 130_000, "x") for number in range(600)])
+        for _ in range(40):
+            self.connect(self.node, "SUBSCRIBE", "news")
+        for _ in range(200):
+            self.client.ask("PUBLISH", "news", PAGE[:20_000])
+            charged = anonymous_bytes(self.node.pid) + send_queue_bytes(self.node.port)
+            self.assertLess(charged, LIMIT)
+        self.expect(self.node, "disconnected", "subscribe")
 
     def test_an_http_body_that_does_not_fit_is_refused(self):
         connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=30)

@@ -79,6 +79,13 @@ class Host {
   // cheap as thread_heap_bytes(); 0 where unknown.
   [[nodiscard]] virtual uint64_t thread_heap_turnover() { return 0; }
 
+  // What the kernel holds in the send queues of all connections, as it was last measured. As cheap
+  // as thread_heap_bytes().
+  [[nodiscard]] virtual uint64_t send_queue_bytes() { return 0; }
+
+  // Measures the queues again that were not empty, with a system call for each.
+  virtual void refresh_send_queues() {}
+
   // Null where the allocator does not say how its allocations stand.
   [[nodiscard]] virtual Relocator* relocator() { return nullptr; }
 

@@ -40,6 +40,12 @@ class Stream {
   // Bytes that the kernel has taken and not yet delivered. This costs a system call.
   [[nodiscard]] virtual size_t send_queue() const { return 0; }
 
+  // The same without a system call, as it counts in Host::send_queue_bytes().
+  [[nodiscard]] virtual size_t counted_send_queue() const { return 0; }
+
+  // Makes the close a reset. Otherwise the kernel keeps the send queue, and goes on delivering it.
+  virtual void reset_on_close() const {}
+
   // Stops and starts the reading of requests: a session that must not be served now.
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;

@@ -48,6 +48,14 @@ class SessionLine::End final : public Stream {
     return line_->replies_.size() + line_->held_bytes_ + line_->outside_.unsent();
   }
 
+  [[nodiscard]] size_t counted_send_queue() const override {
+    return line_ == nullptr ? 0 : line_->outside_.counted_send_queue();
+  }
+
+  void reset_on_close() const override {
+    if (line_ != nullptr) line_->outside_.reset_on_close();
+  }
+
   // A session stops reading by giving no room, and says here when it goes on.
   void pause_reading() override {}
 

@@ -14,6 +14,7 @@
 
 #include "net/allocator.h"
 #include "net/files.h"
+#include "net/send_queue.h"
 
 namespace quoris::net {
 
@@ -80,6 +81,10 @@ CpuUsage Process::cpu_usage() {
 }
 
 AllocatorStats Process::allocator_stats() { return read_allocator_stats(); }
+
+uint64_t Process::send_queue_bytes() { return SendQueue::total_bytes(); }
+
+void Process::refresh_send_queues() { SendQueue::refresh_all(); }
 
 Relocator* Process::relocator() { return allocator_relocator(); }
 

@@ -25,6 +25,8 @@ class Process final : public Host {
   [[nodiscard]] AllocatorStats allocator_stats() override;
   [[nodiscard]] uint64_t thread_heap_bytes() override;
   [[nodiscard]] uint64_t thread_heap_turnover() override;
+  [[nodiscard]] uint64_t send_queue_bytes() override;
+  void refresh_send_queues() override;
   [[nodiscard]] Relocator* relocator() override;
   void purge_allocator() override;
   void release_code_above(uint64_t bytes) override;

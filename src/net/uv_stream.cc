@@ -249,15 +249,17 @@ void UvStream::write(ByteChain&& bytes) {
 
 // Writes until the socket is full or a slice's worth is through; 0 or libuv's error.
 int UvStream::write_now(ByteChain& bytes) {
+  const int socket_descriptor = descriptor();
   size_t budget = kSliceBytes;
   while (!bytes.empty() && budget > 0) {
     Slice slice;
     fill_slice(slice, bytes, loop_.scratch_pieces(), budget);
     const int written = slice.count == 1
-                            ? try_send(descriptor(), {slice.buffers[0].base, slice.bytes})
+                            ? try_send(socket_descriptor, {slice.buffers[0].base, slice.bytes})
                             : uv_try_write(socket(), slice.buffers.data(), slice.count);
     if (written == UV_EAGAIN) return 0;
     if (written < 0) return written;
+    send_queue_.note_sent(socket_descriptor, static_cast<size_t>(written));
     bytes.consume(static_cast<size_t>(written));
     if (static_cast<size_t>(written) < slice.bytes) return 0;
     budget -= slice.bytes;
@@ -291,6 +293,7 @@ void UvStream::slice_done(int status) {
     fail_write();
     return;
   }
+  send_queue_.note_sent(descriptor(), queue_->in_flight);
   queue_->chain.consume(std::exchange(queue_->in_flight, 0));
   if (!queue_->chain.empty()) {
     start_slice();
@@ -365,6 +368,11 @@ size_t UvStream::unsent() const {
 }
 
 size_t UvStream::send_queue() const { return send_queue_bytes(descriptor()); }
+
+void UvStream::reset_on_close() const {
+  const linger at_once{.l_onoff = 1, .l_linger = 0};
+  setsockopt(descriptor(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
 
 // Addresses.
 

@@ -26,6 +26,7 @@
 #include "net/deferred.h"
 #include "net/event_loop.h"
 #include "net/file_descriptor.h"
+#include "net/send_queue.h"
 #include "net/socket_address.h"
 #include "net/uv_handle.h"
 
@@ -81,6 +82,10 @@ class UvStream final : public Stream, private Deferred {
   [[nodiscard]] size_t unsent() const override;
   [[nodiscard]] size_t send_queue() const override;
 
+  [[nodiscard]] size_t counted_send_queue() const override { return send_queue_.bytes(); }
+
+  void reset_on_close() const override;
+
   [[nodiscard]] std::unique_ptr<Dialog> begin_dialog() override;
   void leave_to_copy() override;
 
@@ -123,6 +128,7 @@ class UvStream final : public Stream, private Deferred {
   StreamHandler* handler_ = nullptr;
   UvPtr<Socket> socket_;
   WriteQueue* queue_ = nullptr;  // owned by libuv's pending write; null when nothing waits
+  SendQueue send_queue_;
   uint64_t read_turn_ = 0;
   uint32_t read_bytes_ = 0;  // in read_turn_
   SocketAddress peer_;

@@ -86,6 +86,10 @@ class TlsStream final : public Stream, public ConnectHandler {
 
   [[nodiscard]] size_t send_queue() const override { return inner_->send_queue(); }
 
+  [[nodiscard]] size_t counted_send_queue() const override { return inner_->counted_send_queue(); }
+
+  void reset_on_close() const override { inner_->reset_on_close(); }
+
   void pause_reading() override;
   void resume_reading() override;
   void read_now() override;

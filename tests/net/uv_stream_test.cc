@@ -106,6 +106,28 @@ TEST_CASE("stream: a large reply reaches a slow reader whole, and its memory goe
   CHECK(pair.session->closed == 0);
 }
 
+TEST_CASE("stream: the kernel's send queue is counted until it drains or is closed", "[net]") {
+  Pair pair;
+  const auto stall = [&pair] {
+    for (size_t sent = 0; pair.stream().counted_send_queue() == 0; sent += kSliceBytes) {
+      REQUIRE(sent < 256 * kSliceBytes);
+      pair.stream().write(chunked(pattern(kSliceBytes)));
+      pair.loop().run_once();
+    }
+    CHECK(SendQueue::total_bytes() == pair.stream().counted_send_queue());
+  };
+  stall();
+  pump_until(pair.loop(), [&] {
+    pair.client.receive();
+    return pair.stream().pending() == 0 && pair.stream().send_queue() == 0;
+  });
+  SendQueue::refresh_all();
+  CHECK(SendQueue::total_bytes() == 0);
+  stall();
+  pair.session->stream.reset();
+  CHECK(SendQueue::total_bytes() == 0);
+}
+
 TEST_CASE("stream: one block larger than a slice is sent whole", "[net]") {
   Pair pair;
   const std::string reply = pattern(9'999'999);

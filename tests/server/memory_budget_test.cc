@@ -126,4 +126,14 @@ TEST_CASE("memory budget: a burst of clients takes no buffer for each", "[budget
   CHECK(clients.back().received().starts_with(":2000\r\n"));
 }
 
+TEST_CASE("memory budget: send queues count until they have drained", "[budget]") {
+  fails_with("memory: send queues do not count");
+  BudgetedNode small;
+  small.node.host().heap_bytes = 97 * kMiB;
+  small.node.host().send_queues = small.node.host().counted_send_queues = 100 * kMiB;
+  CHECK_FALSE(small.budget.take(40 * kMiB));
+  small.node.host().send_queues = 0;
+  CHECK(small.budget.take(40 * kMiB));
+}
+
 }  // namespace quoris::server

@@ -33,6 +33,12 @@ MemoryPriority priority_of_session(const Session& session) {
                                                  : MemoryPriority::client;
 }
 
+size_t send_queue_of(const Session& session) { return session.stream().counted_send_queue(); }
+
+size_t stalled_bytes_of(const Session* session) {
+  return session->stalled_memory() + send_queue_of(*session);
+}
+
 // Calls `close` for the largest sessions of the lowest priority, until they add up to `bytes`.
 template <class Size, class Close>
 void close_largest(std::vector<Session*>&& sessions, uint64_t bytes, const Size& size,
@@ -73,7 +79,8 @@ bool ClientMemory::take_from_others(Session* session, uint64_t bytes) {
   constexpr uint64_t kSmallGrantsMax = kMiB / 2;
   MemoryAsker asker;
   if (session != nullptr) {
-    asker = {.priority = priority_of_session(*session), .held = session->held_memory()};
+    asker = {.priority = priority_of_session(*session),
+             .held = session->held_memory() + send_queue_of(*session)};
   }
   if (asker.held + bytes >= MemoryBudget::kSmallHolderBytes) {
     return budget_.take(bytes, asker) || is_within_allowance(bytes);
@@ -161,13 +168,19 @@ std::vector<Session*> ClientMemory::candidates() const {
 
 uint64_t ClientMemory::draining_bytes() const {
   const member::Replication* const replication = runtime_.replication();
-  return storage_.durability().memory() +
+  uint64_t to_peers = runtime_.host().send_queue_bytes();
+  if (to_peers > 0) {
+    for (const Session* session : connections_.clients().all()) {
+      to_peers = net_growth(to_peers, send_queue_of(*session));
+    }
+  }
+  return storage_.durability().memory() + to_peers +
          (replication == nullptr ? 0 : replication->buffered_bytes());
 }
 
 bool ClientMemory::is_within_allowance(uint64_t more_bytes) const {
   uint64_t bytes = more_bytes;
-  for (const Session* session : candidates()) bytes += session->stalled_memory();
+  for (const Session* session : candidates()) bytes += stalled_bytes_of(session);
   const uint64_t ceiling = budget_.ceiling();
   return bytes <= std::clamp(draining_bytes(), ceiling / 64, ceiling / 16);
 }
@@ -181,7 +194,8 @@ void ClientMemory::list_holders(std::vector<MemoryHolder>& holders) {
   const bool spares_open = is_within_allowance(0);
   for (Session* session : connections_.clients().all()) {
     if (session->is_inner || (spares_open && !session->closes_now())) continue;
-    const uint64_t bytes = session->unused_memory() + sheddable_subscription_bytes(*session);
+    const uint64_t bytes =
+        session->unused_memory() + send_queue_of(*session) + sheddable_subscription_bytes(*session);
     if (session == asker_ || bytes < MemoryBudget::kSmallHolderBytes) continue;
     holders.push_back({.priority = priority_of_session(*session),
                        .bytes = bytes,
@@ -199,7 +213,7 @@ void ClientMemory::shed_all_kinds() {
 void ClientMemory::shed_stalled() {
   uint64_t passing = draining_bytes() + budget_.promised();
   for (const Session* session : connections_.clients().all()) {
-    if (session->closes_now()) passing += session->held_memory();
+    if (session->closes_now()) passing += session->held_memory() + send_queue_of(*session);
   }
   if (budget_.shortage() <= passing ||
       budget_.take(0, {.priority = MemoryPriority::protected_client}))
@@ -208,10 +222,10 @@ void ClientMemory::shed_stalled() {
   if (excess == 0 || is_within_allowance(0)) return;
   std::vector<Session*> sessions = candidates();
   std::erase_if(sessions, [this](const Session* each) {
-    return each == asker_ || each->stalled_memory() <= MemoryNeed::kUncheckedMax;
+    return each == asker_ || stalled_bytes_of(each) <= MemoryNeed::kUncheckedMax;
   });
   // The margin leaves room for new connections.
-  close_largest(std::move(sessions), excess + kMiB, &Session::stalled_memory,
+  close_largest(std::move(sessions), excess + kMiB, &stalled_bytes_of,
                 [this](Session& session) { shed(session); });
 }
 
@@ -222,6 +236,7 @@ void ClientMemory::evict(Session& session) {
 }
 
 void ClientMemory::disconnect(Session& session, std::string_view reason) {
+  if (send_queue_of(session) >= MemoryBudget::kSmallHolderBytes) session.stream().reset_on_close();
   if (session.closes_now()) return;
   const command::Command* const last = session.last_command;
   storage_.memory_incidents().report(MemoryAction::disconnected, session,
@@ -232,8 +247,10 @@ void ClientMemory::disconnect(Session& session, std::string_view reason) {
 
 void ClientMemory::shed(Session& session) {
   const uint64_t bytes = session.held_memory();
-  disconnect(session, fmt::format("it holds {} bytes, with {} of input and {} of unread replies",
-                                  bytes, session.input_memory(), session.output_memory()));
+  const uint64_t queued = send_queue_of(session);
+  disconnect(session,
+             fmt::format("it holds {} bytes, with {} of input and {} of unread replies",
+                         bytes + queued, session.input_memory(), session.output_memory() + queued));
   if (sheddable_subscription_bytes(session) > 0) connections_.owner().unsubscribe(session);
   session.drop_stream();
   session.free_unused();

@@ -1,8 +1,8 @@
 // ClientMemory: keeps what connections hold within the memory budget and `maxmemory-clients`.
 //
 // Input and output ask before they grow. Each session is a holder of the budget, with the memory
-// that no running command uses. Its MULTI queue is a holder of its own. Growth that is too small to
-// ask for is caught by shed_excess().
+// that no running command uses and its socket's send queue. Its MULTI queue is a holder of its own.
+// Growth that is too small to ask for is caught by shed_excess().
 //
 // All sessions together have an *allowance*, below which none is refused or shed. So a heap that
 // something else has filled for a moment, such as the queues of replication, costs no connection.

@@ -51,6 +51,7 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
   const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
   storage.resident_memory().note_text(bytes);
+  runtime.host().refresh_send_queues();
   return peak_of_text(runtime, storage, bytes) + batch <=
          storage.budget().available() + outbox.open_text().bytes();
 }

@@ -45,12 +45,16 @@ void MemoryBudget::note_allocator(const AllocatorStats& stats) {
   update();
 }
 
-uint64_t MemoryBudget::available() const {
-  return net_growth(ceiling(), storage_.used_memory() + promised_);
+uint64_t MemoryBudget::taken() const {
+  const uint64_t send_queues =
+      QUORIS_PLANTED("memory: send queues do not count") ? 0 : runtime_.host().send_queue_bytes();
+  return storage_.used_memory() + send_queues + promised_;
 }
 
+uint64_t MemoryBudget::available() const { return net_growth(ceiling(), taken()); }
+
 uint64_t MemoryBudget::shortage(uint64_t bytes) const {
-  return net_growth(storage_.used_memory() + promised_ + std::min(bytes, kNoHeapLimit), ceiling());
+  return net_growth(taken() + std::min(bytes, kNoHeapLimit), ceiling());
 }
 
 bool MemoryBudget::take(uint64_t bytes, const MemoryAsker& asker) {
@@ -66,6 +70,7 @@ bool MemoryBudget::take(uint64_t bytes, const MemoryAsker& asker) {
 
 bool MemoryBudget::free_garbage_for(uint64_t bytes) {
   constexpr size_t kElementsPerStep = 1000;
+  if (shortage(bytes) > 0) runtime_.host().refresh_send_queues();
   Breath breath(&runtime_.breather());
   while (shortage(bytes) > 0) {
     if (storage_.store().free_some(kElementsPerStep) == 0) return false;

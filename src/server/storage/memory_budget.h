@@ -1,9 +1,9 @@
 // MemoryBudget: decides what fits into `memory-limit`.
 //
-// The available memory is the ceiling, less the measured heap, less the promises: copies that
-// accepted work has yet to make. Nobody has a fixed share. When a request doesn't fit, the budget
-// frees garbage, and then ends the largest holders of the lowest priority. The request is refused
-// if the asker itself would be next. docs/internals/memory.md.
+// The available memory is the ceiling, less the measured heap and the kernel's send queues, less
+// the promises: copies that accepted work has yet to make. Nobody has a fixed share. When a request
+// doesn't fit, the budget frees garbage, and then ends the largest holders of the lowest priority.
+// The request is refused if the asker itself would be next. docs/internals/memory.md.
 #pragma once
 
 #include <cstdint>
@@ -80,7 +80,8 @@ class MemoryBudget {
   // are shed only if that is enough, or if the heap is above the ceiling already.
   [[nodiscard]] bool take(uint64_t bytes, const MemoryAsker& asker = {});
 
-  // Frees deleted values until `bytes` fit, and returns whether they do.
+  // Frees deleted values until `bytes` fit, and returns whether they do. It first notices the send
+  // queues that have drained.
   bool free_garbage_for(uint64_t bytes);
 
   // Called before an allocation, also by take(). Pages that were freed in the last seconds
@@ -103,6 +104,7 @@ class MemoryBudget {
  private:
   friend class MemoryPromise;
 
+  [[nodiscard]] uint64_t taken() const;
   [[nodiscard]] bool shed_for(uint64_t bytes, const MemoryAsker& asker);
   void release_code_for(uint64_t bytes);
 

@@ -89,6 +89,7 @@ void ResidentMemory::tick() {
   const uint64_t period = runtime_.env().clock.monotonic_ns() / kPeriodNs;
   if (std::exchange(period_, period) != period) earlier_peak_ = std::exchange(peak_, 0);
   if (keeps_reserve()) update_reserve();
+  runtime_.host().refresh_send_queues();
   storage_.budget().update();
   check_after(kMiB / 4);
 }

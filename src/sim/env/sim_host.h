@@ -25,6 +25,10 @@ class SimHost final : public Host {
     return heap_bytes + (more_heap_bytes ? more_heap_bytes() : 0);
   }
 
+  [[nodiscard]] uint64_t send_queue_bytes() override { return counted_send_queues; }
+
+  void refresh_send_queues() override { counted_send_queues = send_queues; }
+
   [[nodiscard]] Relocator* relocator() override { return mover; }
 
   void purge_allocator() override { ++purges; }
@@ -35,6 +39,8 @@ class SimHost final : public Host {
   // Simulated nodes share one real heap, so a node's own is computed (sim/heap_model.h).
   std::function<uint64_t()> more_heap_bytes;
   std::function<void()> on_cpu_clock;
+  uint64_t send_queues = 0;
+  uint64_t counted_send_queues = 0;
   AllocatorStats allocator;
   Relocator* mover = nullptr;
   int purges = 0;
