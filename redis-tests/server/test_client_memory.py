@@ -155,6 +155,26 @@ class ThreeNodes(Checks, ClusterTest):
             primary.call("SET", number, PAGE)
         self.assertTrue(primary.call("MGET", *range(180)) == [PAGE] * 180)
 
+    def test_the_primary_refuses_pending_entries_and_undoes_a_transaction_for_a_ttl(self):
+        client = self.connect(self.start("--memory-limit", "64mb")[1], "SET", "session", 1)
+        for first in range(1, 15_000, 1000):
+            client.pipeline([("XADD", "jobs", n, "f", "v") for n in range(first, first + 1000)])
+        for group in ("lazy", "busy"):
+            client.call("XGROUP", "CREATE", "jobs", group, 0)
+        for number in range(LIMIT // 30_000):
+            if client.raw("SET", number, PAGE[:30_000]).startswith(b"-OOM command"):
+                break
+
+        def read(group):
+            return client.raw("XREADGROUP", "GROUP", group, "one", "COUNT", 500, "STREAMS", "jobs",
+                              ">")[:4]
+
+        self.assertIn(b"-OOM", (read("lazy") for _ in range(30)))
+        self.assertEqual(read("busy"), b"*1\r\n")
+        replies = client.pipeline([("MULTI",), ("DEL", "session"), ("EXPIRE", 0, 99), ("EXEC",)])
+        self.assertRegex(replies[-1].raw, b"^-EXECABORT .*OOM")
+        self.assertEqual(client.call("DEL", "session"), 1)
+
     def test_a_message_larger_than_the_queue_of_a_link_arrives(self):
         primary, replica, _ = self.start("--memory-limit", "1gb")
         subscriber = self.connect(replica, "SUBSCRIBE", "news")

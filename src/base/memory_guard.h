@@ -23,6 +23,10 @@ struct MemoryNeed {
   uint64_t replied = 0;
 };
 
+// Writes that Redis runs on a full node, such as EXPIRE or XREADGROUP, may still add data. They
+// share a margin above the data limit. The end of that margin is kept for the consumers of queues.
+enum class Growth : uint8_t { ordinary, consumer };
+
 class MemoryGuard {
  public:
   virtual ~MemoryGuard() = default;
@@ -35,6 +39,12 @@ class MemoryGuard {
 
   // Returns true if the reply has outgrown the memory, so that the client will get an error.
   [[nodiscard]] virtual bool has_dropped_reply() const = 0;
+
+  // Returns how many of so many bytes such a write may add to the data.
+  [[nodiscard]] virtual uint64_t granted_growth(uint64_t bytes, Growth /*kind*/) { return bytes; }
+
+  // Returns true if it may add all of them. Otherwise the command counts as refused.
+  [[nodiscard]] virtual bool allows_growth(uint64_t /*bytes*/, Growth /*kind*/) { return true; }
 };
 
 [[nodiscard]] inline bool make_room(MemoryGuard* guard, const MemoryNeed& need) {

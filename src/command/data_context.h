@@ -168,6 +168,20 @@ class DataContext {
     return false;
   }
 
+  // A write without the flag `denyoom` calls this before it changes anything, if it adds any data.
+  // Returns false after an error reply.
+  [[nodiscard]] bool require_growth(uint64_t bytes, Growth kind = Growth::ordinary) {
+    if (bytes == 0 || memory() == nullptr || memory()->allows_growth(bytes, kind)) [[likely]]
+      return true;
+    reply().error(kNoMemoryForCommand);
+    return false;
+  }
+
+  // The same for a write that can do with less. Returns how many of the bytes it may add.
+  [[nodiscard]] uint64_t granted_growth(uint64_t bytes, Growth kind = Growth::ordinary) const {
+    return memory() == nullptr ? bytes : memory()->granted_growth(bytes, kind);
+  }
+
   // If this is true, the handler must not remove the data that it has replied with.
   [[nodiscard]] bool has_dropped_reply() const {
     return parts_.memory != nullptr && parts_.memory->has_dropped_reply();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "command/hashes/field_arguments.h"
+#include "command/keys/expire_key.h"
 #include "command/value_access.h"
 
 namespace quoris::command {
@@ -42,6 +43,22 @@ void treat(DataContext& context, const store::HashedKey& key, store::Entry* entr
   }
 }
 
+// Returns false after an error reply if the node has no memory for the fields' first TTLs.
+bool require_memory_for_times(DataContext& context, const store::Entry* entry, Words fields,
+                              const FieldFate& fate) {
+  if (entry == nullptr || fate.is_removal || fate.expire_at_ms == kNoExpiry) return true;
+  // In a block, every field gets a place for a time.
+  const uint64_t block = entry->is_large() || entry->has_field_times() ? 0 : entry->memory();
+  const uint64_t most = block + fields.size() * kExpiryBytes;
+  if (context.granted_growth(most) == most) return true;
+  uint64_t bytes = 0;
+  for (const std::string_view field : fields) {
+    const auto found = context.hash(*entry).find_timed(field);
+    if (found && found->expire_at_ms == kNoExpiry) bytes += kExpiryBytes;
+  }
+  return bytes == 0 || context.require_growth(block + bytes);
+}
+
 void expire_fields(DataContext& context, ExpiryRequest form, std::string_view command_name) {
   const store::HashedKey key = context.key(1);
   store::Entry* entry = context.find_for_write(key);
@@ -52,6 +69,7 @@ void expire_fields(DataContext& context, ExpiryRequest form, std::string_view co
   const auto request = parse_expire_fields(context.arguments().subspan(3));
   if (!request) return context.reply().error(request.error());
   const FieldFate fate = fate_at(context, *expire_at_ms);
+  if (!require_memory_for_times(context, entry, request->fields, fate)) return;
   treat(context, key, entry, request->fields, fate, [&](const Timed* found) {
     constexpr int64_t kNotNow = 0;
     constexpr int64_t kSet = 1;
@@ -154,6 +172,7 @@ void handle_hgetex(DataContext& context) {
       parse_timed_fields(context.arguments().subspan(2), TimedCommand::hgetex, context.now_ms());
   if (!request) return context.reply().error(request.error());
   const FieldFate fate = fate_at(context, request->expire_at_ms);
+  if (!require_memory_for_times(context, entry, request->fields, fate)) return;
   const bool persists = request->has_time && request->expire_at_ms == kNoExpiry;
   treat(context, key, entry, request->fields, fate, [&](const Timed* found) {
     reply_value(context, found);

@@ -33,6 +33,16 @@ struct ExpireConditions {
   }
 };
 
+// The most that a first TTL adds to a key or field, with its entry in the index of times.
+inline constexpr uint64_t kExpiryBytes = 64;
+
+// Call this before expire_key(). Returns false after an error reply.
+[[nodiscard]] inline bool require_memory_to_expire(DataContext& context, const store::Entry& entry,
+                                                   int64_t expire_at_ms) {
+  return entry.has_expiry() || context.writer().is_over(expire_at_ms) ||
+         context.require_growth(kExpiryBytes);
+}
+
 // A time that is past already removes the key. `entry` is void afterwards.
 inline void expire_key(DataContext& context, const store::HashedKey& key, store::Entry& entry,
                        int64_t expire_at_ms) {

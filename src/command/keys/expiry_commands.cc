@@ -39,6 +39,7 @@ void expire(DataContext& context, TimeForm form, std::string_view command_name) 
   if (entry == nullptr || !conditions->hold(entry->expire_at_ms(), *expire_at_ms)) {
     return context.reply().integer(0);
   }
+  if (!require_memory_to_expire(context, *entry, *expire_at_ms)) return;
   expire_key(context, key, *entry, *expire_at_ms);
   context.reply().integer(1);
 }

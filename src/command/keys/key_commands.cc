@@ -39,7 +39,10 @@ bool require_memory_to_move(DataContext& context, const store::Entry& entry,
                             const store::HashedKey& to) {
   const bool copies = !store::Keyspace::renames_in_place(entry, to.bytes.size());
   const bool logs_value = !store::emits_rename(context.store(), entry, context.writer().db());
-  return context.require_memory({.allocated = copies ? entry.own_memory() : 0,
+  const uint64_t longer = net_growth(to.bytes.size(), entry.key().size());
+  const bool grows = longer > 0 && context.keyspace().find(to) == nullptr;
+  return context.require_growth(grows ? longer : 0) &&
+         context.require_memory({.allocated = copies ? entry.own_memory() : 0,
                                  .logged = logs_value ? serialized_size(context, entry) : 0});
 }
 

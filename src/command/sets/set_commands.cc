@@ -42,6 +42,11 @@ void handle_smove(DataContext& context) {
   if (source == target) {
     return context.reply().integer(store::SetView(*source).contains(member[0]) ? 1 : 0);
   }
+  constexpr uint64_t kNewSetBytes = 64;
+  if (target == nullptr && store::SetView(*source).contains(member[0]) &&
+      !context.require_growth(kNewSetBytes + to.bytes.size(), Growth::consumer)) {
+    return;
+  }
   store::Writer& writer = context.writer();
   if (writer.set_remove(from, *source, member, "srem") == 0) {
     return context.reply().integer(0);

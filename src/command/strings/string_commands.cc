@@ -270,6 +270,8 @@ void handle_getex(DataContext& context) {
   // Asked for only now: a bad time is no error for a key that is not there.
   const auto expire_at_ms = expiry_time(context, options->expiry, "getex");
   if (!expire_at_ms) return context.reply().error(expire_at_ms.error());
+  const bool expires = options->expiry && !options->persist;
+  if (expires && !require_memory_to_expire(context, *entry, *expire_at_ms)) return;
 
   reply_string(context, *entry);
   if (options->persist) {

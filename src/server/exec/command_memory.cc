@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -56,6 +57,11 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
          storage.budget().available() + outbox.open_text().bytes();
 }
 
+bool finds_node_full(Exec& exec, Storage& storage, DbIndex db) {
+  return exec.dispatcher().is_out_of_memory() ||
+         (exec.sequenced() == nullptr && !storage.memory_limit().replicas_have_room(db));
+}
+
 bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction) {
   const Admission admission{transaction};
   admission_ = &admission;
@@ -106,10 +112,20 @@ uint64_t CommandMemory::stored_bytes() const {
          parts_.storage.hidden_memory();
 }
 
+bool CommandMemory::free_some_garbage() {
+  constexpr size_t kElementsPerStep = 1000;
+  if (parts_.storage.store().free_some(kElementsPerStep) == 0) return false;
+  parts_.runtime.breather().breathe();
+  return true;
+}
+
 bool CommandMemory::can_keep(uint64_t bytes) {
   if (admission_ != nullptr) return true;  // as in Redis, one request may pass `maxmemory`
   const uint64_t limit = parts_.storage.budget().data_limit();
-  if (bytes <= kOrdinaryCommandBytes || stored_bytes() + bytes <= limit) return true;
+  if (bytes <= kOrdinaryCommandBytes) return true;
+  do {
+    if (stored_bytes() + bytes <= limit) return true;
+  } while (bytes <= limit && free_some_garbage());
   const auto rule = parts_.storage.memory_limit().eviction_rule();
   if (rule && keepable_bytes_ == 0) {
     keepable_bytes_ = net_growth(limit + evictable_bytes(*rule), stored_bytes());
@@ -137,6 +153,38 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
   const bool has_small_reply = need.replied == 0 || parts_.reply.out().size() + need.replied <
                                                         MemoryBudget::kSmallHolderBytes;
   return bytes + (has_small_reply ? 0 : peak_of_reply(need.replied));
+}
+
+// --- writes that run on a full node --------------------------------------------------------------
+
+uint64_t CommandMemory::granted_growth(uint64_t bytes, Growth kind) {
+  // While it is made, new data is also in the command's reply and in its records.
+  constexpr uint64_t kCopiesOfGrowth = 3;
+  Storage& storage = parts_.storage;
+  const bool is_full = finds_node_full(parts_.exec, storage, parts_.caller.db);
+  if (!is_full && bytes <= kOrdinaryCommandBytes) [[likely]]
+    return bytes;
+  if (QUORIS_PLANTED("memory: a write grows on a full node without asking")) return bytes;
+  const MemoryBudget& budget = storage.budget();
+  const auto room = [&] { return net_growth(budget.growth_limit(kind), storage.data_memory()); };
+  while (room() < bytes && free_some_garbage()) continue;
+  const uint64_t free =
+      std::max(budget.available() / kCopiesOfGrowth, MemoryBudget::kSmallHolderBytes);
+  const uint64_t granted = std::min({bytes, room(), free});
+  if (!is_full) return std::max(granted, kOrdinaryCommandBytes);
+  // A replica refuses nothing, so its primary must stop before the replica's ceiling.
+  const uint64_t margin = budget.working_memory() / (kind == Growth::consumer ? 8 : 4);
+  return majority_has_memory(parts_.runtime, storage, parts_.caller.db, margin) ? granted : 0;
+}
+
+bool CommandMemory::allows_growth(uint64_t bytes, Growth kind) {
+  if (granted_growth(bytes, kind) == bytes) [[likely]]
+    return true;
+  ++parts_.exec.transaction_memory().refusals;
+  parts_.storage.memory_incidents().report(
+      MemoryAction::refused, parts_.caller, parts_.command.full_name,
+      fmt::format("the command would add {} bytes to a full node", bytes));
+  return false;
 }
 
 // --- replies -------------------------------------------------------------------------------------

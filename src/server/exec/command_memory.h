@@ -38,6 +38,10 @@ struct Transaction;
 // Returns true if the open batch's text for the journal may grow to so many bytes.
 [[nodiscard]] bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes);
 
+// Returns true if the running request finds this node, or a replica of `db`, above its data limit.
+// Only then is a short write without the flag `denyoom` ever refused.
+[[nodiscard]] bool finds_node_full(Exec& exec, Storage& storage, DbIndex db);
+
 class CommandMemory final : public MemoryGuard, private ChainCap {
  public:
   struct Parts {
@@ -67,6 +71,8 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] bool make_room(const MemoryNeed& need) override;
   [[nodiscard]] bool has_room(uint64_t bytes) const override;
   [[nodiscard]] bool has_dropped_reply() const override;
+  [[nodiscard]] uint64_t granted_growth(uint64_t bytes, Growth kind) override;
+  [[nodiscard]] bool allows_growth(uint64_t bytes, Growth kind) override;
 
  private:
   struct Admission {
@@ -77,6 +83,8 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   void replace_reply();
 
   [[nodiscard]] uint64_t stored_bytes() const;
+  // Frees some deleted values, which count as data until then. Returns false if none are left.
+  [[nodiscard]] bool free_some_garbage();
   [[nodiscard]] bool can_keep(uint64_t bytes);
   [[nodiscard]] bool can_allocate(const MemoryNeed& need);
   [[nodiscard]] bool can_replicate(const MemoryNeed& need) const;

@@ -101,8 +101,11 @@ bool TransactionGuard::plan() {
     if (has_options && !std::exchange(knows_sets, true)) {
       sets_reply = has_set_with_get(memory_, transaction);
     }
+    const bool is_refusable =
+        kind == QueuedKind::refusable ||
+        (kind == QueuedKind::growing && finds_node_full(parts_.exec, parts_.storage, first_db_));
     // The undo log of a request that may be redirected is there anyway, and needs its guard.
-    if (kind == QueuedKind::refusable || (has_options && sets_reply) || i + 1 == documents_end ||
+    if (is_refusable || (has_options && sets_reply) || i + 1 == documents_end ||
         parts_.caller.may_redirect) {
       guarded_ = i + 1;
       needs_undo = true;

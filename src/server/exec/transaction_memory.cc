@@ -21,14 +21,16 @@ constexpr auto kInPlaceInQueue = std::to_array<std::string_view>(
      "script|flush", "script|load"});
 
 constexpr auto kPlainWritesInQueue = std::to_array<std::string_view>(
-    {"decr",   "decrby",      "del",          "expire",    "expireat", "flushall", "flushdb",
-     "hdel",   "hincrby",     "hincrbyfloat", "hmset",     "hset",     "hsetnx",   "incr",
-     "incrby", "incrbyfloat", "lpush",        "lrem",      "lset",     "ltrim",    "mset",
-     "msetnx", "persist",     "pexpire",      "pexpireat", "pfadd",    "psetex",   "publish",
-     "rpush",  "sadd",        "select",       "setex",     "setnx",    "smove",    "spublish",
-     "srem",   "swapdb",      "unlink",       "xack",      "xadd",     "xdel",     "xtrim",
-     "zadd",   "zincrby",     "zrem"});
+    {"decr",   "decrby", "del",    "flushall", "flushdb", "hdel",        "hincrby", "hincrbyfloat",
+     "hmset",  "hset",   "hsetnx", "incr",     "incrby",  "incrbyfloat", "lpush",   "lrem",
+     "lset",   "ltrim",  "mset",   "msetnx",   "persist", "pfadd",       "psetex",  "publish",
+     "rpush",  "sadd",   "select", "setex",    "setnx",   "spublish",    "srem",    "swapdb",
+     "unlink", "xack",   "xadd",   "xdel",     "xtrim",   "zadd",        "zincrby", "zrem"});
 
+constexpr auto kGrowingInQueue =
+    std::to_array<std::string_view>({"expire", "expireat", "pexpire", "pexpireat", "smove"});
+
+static_assert(std::ranges::is_sorted(kGrowingInQueue));
 static_assert(std::ranges::is_sorted(kInertInQueue));
 static_assert(std::ranges::is_sorted(kInPlaceInQueue));
 static_assert(std::ranges::is_sorted(kPlainWritesInQueue));
@@ -38,6 +40,7 @@ QueuedKind queued_kind_of(const command::Command& command) {
   if (name == "set") return QueuedKind::set;
   if (std::ranges::binary_search(kInertInQueue, name)) return QueuedKind::inert;
   if (std::ranges::binary_search(kPlainWritesInQueue, name)) return QueuedKind::plain_write;
+  if (std::ranges::binary_search(kGrowingInQueue, name)) return QueuedKind::growing;
   if (std::ranges::binary_search(kInPlaceInQueue, name)) return QueuedKind::inert;
   if (changes_functions(command)) return QueuedKind::refusable;
   if (command.spec->handler == nullptr) return QueuedKind::irreversible;

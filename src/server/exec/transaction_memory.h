@@ -15,6 +15,7 @@ enum class QueuedKind : uint8_t {
   read,          // its reply may not fit
   plain_write,   // has an effect that can be undone, and is never refused
   set,           // SET: a plain write, unless it has the GET option
+  growing,       // a plain write, unless the node is full
   refusable,     // a write or script that may lack memory
   irreversible,  // a command about the node or the connection
 };

@@ -24,12 +24,18 @@ HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
 
   HeapLimits limits{.working = working};
   limits.ceiling = heap - std::min(net_growth(state.overhead, usual_overhead), heap / 2);
+  const uint64_t kept_buffers = std::min(state.kept_buffers, heap / 2);
+  const uint64_t compact_data = std::min(heap - working, heap - kept_buffers - working / 2);
+  // Deletes turn data into fragmentation. So that counts only once it has taken half of the
+  // working memory, and writes can follow deletes at once.
+  const uint64_t default_data = std::min(compact_data, limits.ceiling - working / 2);
+  // Accepted data moves these limits only if they can't have let it in, or each restart would.
+  const bool is_oversized = state.accepted_data > std::max(maxmemory, heap - working) + working / 2;
+  const uint64_t full = std::max(maxmemory, is_oversized ? state.accepted_data : 0);
+  limits.growth = std::max(full, default_data) + working / 4;
+  limits.consumer_growth = std::max(full, compact_data) + working / 8 * 3;
   if (maxmemory == 0) {
-    // Deletes turn data into fragmentation. So that counts only once it has taken half of the
-    // working memory, and writes can follow deletes at once.
-    const uint64_t buffers = std::min(state.kept_buffers, heap / 2);
-    limits.data =
-        std::min({heap - working, limits.ceiling - working / 2, heap - buffers - working / 2});
+    limits.data = default_data;
     limits.data_with_margin = heap - working / 2;
   } else {
     limits.data = maxmemory;

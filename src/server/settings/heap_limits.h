@@ -22,6 +22,9 @@ struct HeapLimits {
   uint64_t ceiling = kNoHeapLimit;
   uint64_t data = kNoHeapLimit;
   uint64_t data_with_margin = kNoHeapLimit;
+  // The limits of the data for writes that run on a full node (Growth in base/memory_guard.h).
+  uint64_t growth = kNoHeapLimit;
+  uint64_t consumer_growth = kNoHeapLimit;
   uint64_t working = 0;    // what a node that is full of data keeps free for requests
   bool is_raised = false;  // `maxmemory` is too high for the process to stay within `memory-limit`
 };

@@ -10,6 +10,7 @@
 #include <functional>
 #include <vector>
 
+#include "base/memory_guard.h"
 #include "server/settings/heap_limits.h"
 
 namespace quoris {
@@ -65,6 +66,13 @@ class MemoryBudget {
 
   // The same for data that was accepted before or elsewhere, as at a restart or on a standby.
   [[nodiscard]] uint64_t data_limit_with_margin() const { return limits_.data_with_margin; }
+
+  // Returns the limit of the data for a write that Redis runs on a full node.
+  [[nodiscard]] uint64_t growth_limit(Growth kind) const {
+    return kind == Growth::consumer ? limits_.consumer_growth : limits_.growth;
+  }
+
+  [[nodiscard]] uint64_t working_memory() const { return limits_.working; }
 
   // A smaller store is surely below the data limit, which spares each command the measuring.
   [[nodiscard]] uint64_t unchecked_store_bytes() const { return unchecked_store_bytes_; }

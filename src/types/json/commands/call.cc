@@ -55,7 +55,8 @@ std::optional<Matches> Call::find(Wanted wanted) {
 
 bool Call::commit(Draft& draft, std::string_view event) {
   if (!draft.finish()) return fail(draft.error().value_or(""));
-  if (!context_.require_memory(draft.memory_need())) return false;
+  if (!context_.require_growth(draft.growth()) || !context_.require_memory(draft.memory_need()))
+    return false;
   store::Substitution substitution(context_.writer());
   draft.commit(context_.writer(), key_, event);
   // The event is the command's own name, which rename-command does not change.

@@ -42,6 +42,11 @@ class Draft {
   void replace(Position position, std::string_view value);
   void splice(Position position, Kind kind, size_t index, size_t removed, std::string_view bytes);
 
+  // For a command that runs on a full node: its edits make the document so much longer.
+  void add_growth(size_t bytes) { growth_ += bytes; }
+
+  [[nodiscard]] size_t growth() const { return growth_; }
+
   // Makes the command fail with this error, unless it has one already.
   void fail(std::string error);
 
@@ -63,6 +68,7 @@ class Draft {
   std::string records_;
   std::unique_ptr<Document> copy_;  // made only if it is needed
   size_t applied_ = 0;              // bytes of the records that the copy has
+  size_t growth_ = 0;
   std::optional<std::string> error_;
 };
 

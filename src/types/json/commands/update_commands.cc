@@ -148,7 +148,9 @@ void update_numbers(DataContext& context, Arithmetic operation, std::string_view
       return std::nullopt;
     }
     char bytes[packed::kNumberMax];
-    draft.replace(position, {bytes, packed::put_number(bytes, *result)});
+    const std::string_view number(bytes, packed::put_number(bytes, *result));
+    draft.add_growth(net_growth(number.size(), value.packed_size()));
+    draft.replace(position, number);
     return *result;
   };
   // In RESP3 a legacy path replies as any other.

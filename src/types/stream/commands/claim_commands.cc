@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "types/stream/commands/group_memory.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/value/stream_access.h"
@@ -247,6 +248,11 @@ void handle_xclaim(DataContext& context) {
   if (!options) return context.reply().error(options.error());
   const StreamValue& stream = store::stream_in(*entry);
   const StreamGroup& group = *stream.find_group(context.argument(2));
+  const uint64_t forced = options->forces ? growth_by_force(stream, group, options->ids) : 0;
+  if (!context.require_growth(forced + group.growth_by_consumer(context.argument(3)),
+                              forced > 0 ? Growth::ordinary : Growth::consumer)) {
+    return;
+  }
   std::optional<Claim> claim(std::in_place, context, group);
   if (options->last_id > group.last_id) {
     claim->records().group(context.argument(2), options->last_id, group.entries_read);
@@ -278,7 +284,11 @@ void handle_xautoclaim(DataContext& context) {
   entry = find_to_claim(context, entry);
   if (entry == nullptr) return;
   const StreamValue& stream = store::stream_in(*entry);
-  Claim claim(context, *stream.find_group(context.argument(2)));
+  const StreamGroup& group = *stream.find_group(context.argument(2));
+  if (!context.require_growth(group.growth_by_consumer(context.argument(3)), Growth::consumer)) {
+    return;
+  }
+  Claim claim(context, group);
   GoneIds gone;
   // The first part of the reply is known last.
   resp::ReplyWriter& reply = context.reply();

@@ -133,6 +133,9 @@ void handle_xcfgset(DataContext& context) {
   IdmpState state = idmp_state_of(context, &stream);
   const auto config = parse_idmp_config(context, state.config);
   if (!config) return context.reply().error(config.error());
+  if (stream.producers() == nullptr && !context.require_growth(sizeof(store::StreamProducers))) {
+    return;
+  }
   if (stream.producers() == nullptr || *config != state.config) {
     state.config = *config;
     StreamRecords records;

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "types/stream/commands/group_memory.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/commands/stream_errors.h"
@@ -89,6 +90,10 @@ void handle_xnack(DataContext& context) {
   if (!request) return context.reply().error(request.error());
   const auto ids = stream_id_arguments(request->ids);
   if (!ids) return context.reply().error(ids.error());
+  const uint64_t forced = request->forces ? growth_by_force(*stream, *group, *ids) : 0;
+  const uint64_t growth =
+      forced + group->growth_by_consumer(store::kReleasedOwner) + group->growth_by_claim_order();
+  if (!context.require_growth(growth, forced > 0 ? Growth::ordinary : Growth::consumer)) return;
 
   store::StreamRecords records;
   records.in_group(name);

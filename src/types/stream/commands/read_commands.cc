@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "types/stream/commands/group_memory.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/commands/stream_errors.h"
@@ -216,6 +217,11 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
       });
   int64_t entries_read = group.entries_read;
   StreamId last = group.last_id;
+  // A reply may have fewer entries than COUNT, so it has only as many as may become pending.
+  const uint64_t wanted =
+      request.count == 0 ? stream.size() : std::min<uint64_t>(request.count, stream.size());
+  uint64_t left =
+      request.no_ack ? wanted : deliverable_entries(context, group, request.consumer, wanted);
   const auto deliver = [&](const store::StreamEntry& entry) {
     if (request.claim_idle_ms) {
       reply_with_deliveries(context, entry, 0, 0);
@@ -225,7 +231,7 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
     entries_read = count_read(stream, last, entries_read, entry.id);
     last = entry.id;
     if (!request.no_ack) delivered.emplace_back(entry.id, 1);
-    return ++replied != request.count;
+    return ++replied != request.count && --left > 0;
   };
   const bool has_room = request.count == 0 || replied < request.count;
   if (has_room && last != store::kStreamIdMax) {
@@ -260,6 +266,22 @@ bool has_something(const StreamValue& stream, const ReadRequest& request, const 
   const StreamId after = group != nullptr ? group->last_id : read.after;
   return stream.size() > 0 && stream.last_entry_id() > after;
 }
+
+// The least that a read of a group adds, before it changes the first of its streams.
+struct ReadGrowth {
+  uint64_t bytes = 0;
+  Growth kind = Growth::consumer;
+
+  void add(const StreamValue& stream, const ReadRequest& request, const ReadStream& read) {
+    const StreamGroup& group = *stream.find_group(request.group);
+    bytes += group.growth_by_consumer(request.consumer);
+    if (!read.is_new) return;
+    if (request.claim_idle_ms) bytes += group.growth_by_claim_order();
+    if (request.no_ack || !has_something(stream, request, read)) return;
+    bytes += group.growth_by_pending();
+    kind = std::min(kind, growth_of_delivery(group, request.consumer));
+  }
+};
 
 bool has_claimable(DataContext& context, const StreamValue& stream, const ReadRequest& request) {
   bool found = false;
@@ -346,6 +368,7 @@ void read_streams(DataContext& context, bool is_group) {
   const auto request = parse_read(context, is_group);
   if (!request) return context.reply().error(request.error());
   std::vector<ReadStream> reads;
+  ReadGrowth growth;
   for (size_t i = 0; i < request->streams; ++i) {
     const std::string_view name = context.argument(request->keys_at + i);
     const store::Entry* entry = context.find_for_read(context.key(request->keys_at + i));
@@ -355,7 +378,9 @@ void read_streams(DataContext& context, bool is_group) {
     const auto read = parse_read_id(*request, word, stream_of(entry));
     if (!read) return context.reply().error(read.error());
     reads.push_back(*read);
+    if (is_group && entry != nullptr) growth.add(store::stream_in(*entry), *request, *read);
   }
+  if (!context.require_growth(growth.bytes, growth.kind)) return;
   if (reply_streams(context, *request, reads)) return;
   if (!request->timeout_ms) return context.reply().null_array();
   wait_for_streams(context, *request, reads);

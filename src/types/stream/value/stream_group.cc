@@ -14,6 +14,8 @@ constexpr size_t kTreeNode = 32;
 constexpr size_t kPendingBytes = size_class(kTreeNode + sizeof(StreamGroup::Pending::value_type)) +
                                  size_class(kTreeNode + sizeof(StreamId));
 
+constexpr size_t kClaimOrderBytes = size_class(kTreeNode + sizeof(StreamClaimOrder));
+
 size_t consumer_bytes(std::string_view name) {
   const size_t text = name.size() < sizeof(std::string) / 2 ? 0 : size_class(name.size() + 1);
   return size_class(kTreeNode + sizeof(StreamGroup::Consumers::value_type)) + text;
@@ -109,6 +111,18 @@ int64_t StreamGroup::last_release_rank(Breath& breath) const {
   return first_owned == order.begin() ? 0 : std::prev(first_owned)->delivered_ms;
 }
 
+size_t StreamGroup::growth_by_consumer(std::string_view consumer) const {
+  return find(consumer) == nullptr ? consumer_bytes(consumer) : 0;
+}
+
+size_t StreamGroup::growth_by_pending() const {
+  return kPendingBytes + (claim_order_ != nullptr ? kClaimOrderBytes : 0);
+}
+
+size_t StreamGroup::growth_by_claim_order() const {
+  return claim_order_ == nullptr ? pending_.size() * kClaimOrderBytes : 0;
+}
+
 void StreamGroup::index(StreamId id, const StreamPending& pending) {
   if (claim_order_ == nullptr) return;
   claim_order_->insert(claim_order_->end(), claim_order_of(id, pending));  // mostly the newest
@@ -123,7 +137,7 @@ void StreamGroup::unindex(StreamId id, const StreamPending& pending) {
 
 void StreamGroup::count_index() {
   memory_ -= index_bytes_;
-  index_bytes_ = claim_order_->size() * size_class(kTreeNode + sizeof(StreamClaimOrder));
+  index_bytes_ = claim_order_->size() * kClaimOrderBytes;
   memory_ += index_bytes_;
 }
 

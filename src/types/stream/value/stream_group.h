@@ -120,6 +120,12 @@ class StreamGroup {
   // The highest rank among the released entries, or 0 if there are none.
   [[nodiscard]] int64_t last_release_rank(Breath& breath) const;
 
+  // The memory that this consumer would add if it is new, that of one more pending entry, and that
+  // of claim_order() if it has yet to be built.
+  [[nodiscard]] size_t growth_by_consumer(std::string_view consumer) const;
+  [[nodiscard]] size_t growth_by_pending() const;
+  [[nodiscard]] size_t growth_by_claim_order() const;
+
   // Null if there is none of this name.
   [[nodiscard]] const StreamConsumer* find(std::string_view consumer) const;
 
