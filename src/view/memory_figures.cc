@@ -34,6 +34,7 @@ std::vector<MemoryPart> memory_parts(NodeView& node, const MemoryFigures& figure
           {"staging", use.staging, limits.staging},
           {"exports", node.exec.exports().memory(), limits.exports},
           {"waits", waits, wait_registrations_limit(node.runtime.values())},
+          {"tracking", node.exec.tracking().memory(), node.exec.tracking().memory_limit()},
           {"log", figures.log, limits.log},
           {"reserve", node.storage.resident_memory().reserve(), limits.reserve},
           {"fragmentation", figures.allocator.fragmentation(),

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::tracking_test {
@@ -88,6 +89,30 @@ TEST_CASE("tracking: CLIENT LIST shows it", "[server]") {
   const std::string line = f.writer.ask({"CLIENT", "INFO"});
   CHECK(line.find(" flags=tB ") != std::string::npos);
   CHECK(line.find(" redir=1 ") != std::string::npos);
+}
+
+TEST_CASE("tracking: the table stays within the memory that the data leaves", "[server]") {
+  fails_with("memory: the tracking table has no limit");
+  constexpr size_t kKeys = 3000;
+  Fixture f;
+  f.node.give_flag("memory-limit", "35mb");
+  REQUIRE(f.node.set("maxmemory", "0"));
+  size_t invalidated = 0;
+  const auto count = [&invalidated](std::string_view bytes) {
+    invalidated += static_cast<size_t>(std::ranges::count(bytes, '>'));
+  };
+  for (size_t i = 0; i < kKeys; ++i) count(f.reader.ask({"GET", fmt::format("{:02000}", i)}));
+  CHECK(f.tracking().memory() < 4 * kMiB);
+  f.writer.ask({"SETRANGE", "large", "10000000", "x"});
+  f.node.advance_ms(1000);
+  count(f.reader.received());
+  CHECK(f.tracking().memory() < 2 * kMiB);
+  CHECK(f.tracking().keys() + invalidated == kKeys);
+
+  // One command that reads too much costs its client's whole cache.
+  const char* const script = "for i = 1, 20000 do redis.call('GET', 'key' .. i) end return 1";
+  CHECK(f.reader.ask({"EVAL", script, "0"}).starts_with(":1\r\n>2\r\n$10\r\ninvalidate\r\n_\r\n"));
+  CHECK(f.tracking().memory() < 2 * kMiB);
 }
 
 }  // namespace quoris::server::tracking_test

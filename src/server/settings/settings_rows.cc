@@ -178,7 +178,8 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::tracking_table_max_keys, .low = 0, .high = kInt64Max},
      .help = "Maximum number of keys tracked for client-side caching (CLIENT TRACKING). Above it, "
-             "some keys are invalidated. 0: no limit."},
+             "some keys are invalidated, as they are when the table takes a quarter of the memory "
+             "that the data leaves. 0: only that limit."},
     {.name = "maxmemory-clients",
      .group = SettingGroup::limits,
      .kind =

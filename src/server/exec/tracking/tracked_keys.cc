@@ -4,19 +4,33 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "store/keyspace/size_class.h"
 
 namespace quoris::server {
+
+size_t TrackedKeys::memory_of(const Keys::value_type& entry) {
+  using store::allocator_size_class;
+  // A node of the map also has a link and a hash. A short key lies within its string.
+  const auto& [key, readers] = entry;
+  const size_t sessions = readers.sessions.capacity() * sizeof(SessionId);
+  return allocator_size_class(sizeof entry + 2 * sizeof(void*)) +
+         (key.size() < sizeof key / 2 ? 0 : allocator_size_class(key.size() + 1)) +
+         (sessions == 0 ? 0 : allocator_size_class(sessions));
+}
 
 void TrackedKeys::add(std::string_view key, SessionId reader) {
   auto found = keys_.find(key);
   if (found == keys_.end()) {
     found = keys_.emplace(key, Readers{.sessions = {}, .place = places_.size()}).first;
     places_.push_back(&*found);
+    entry_bytes_ += memory_of(*found);
   }
   std::vector<SessionId>& sessions = found->second.sessions;
   const auto place = std::ranges::lower_bound(sessions, reader);
   if (place != sessions.end() && *place == reader) return;
+  entry_bytes_ -= memory_of(*found);
   sessions.insert(place, reader);
+  entry_bytes_ += memory_of(*found);
   ++items_;
   ++added_;
 }
@@ -24,12 +38,17 @@ void TrackedKeys::add(std::string_view key, SessionId reader) {
 std::vector<SessionId> TrackedKeys::take(std::string_view key) {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return {};
+  entry_bytes_ -= memory_of(*found);
   const Readers readers = std::move(found->second);
   items_ -= readers.sessions.size();
   places_.back()->second.place = readers.place;
   places_[readers.place] = places_.back();
   places_.pop_back();
   keys_.erase(found);
+  if (constexpr size_t kKeptPlaces = 1024; places_.capacity() > 8 * places_.size() + kKeptPlaces) {
+    places_.shrink_to_fit();
+    keys_.rehash(0);
+  }
   return readers.sessions;
 }
 
@@ -52,15 +71,20 @@ void TrackedKeys::sweep(size_t items, const std::function<bool(SessionId)>& is_c
     if (readers.sessions.empty()) {
       static_cast<void>(take(key));
     } else if (readers.sessions.size() < readers.sessions.capacity() / 4) {
+      entry_bytes_ -= memory_of(*places_[unswept_]);
       readers.sessions.shrink_to_fit();
+      entry_bytes_ += memory_of(*places_[unswept_]);
     }
   }
 }
 
 void TrackedKeys::clear() {
   keys_.clear();
+  keys_.rehash(0);
   places_.clear();
+  places_.shrink_to_fit();
   items_ = 0;
+  entry_bytes_ = 0;
 }
 
 }  // namespace quoris::server

@@ -33,6 +33,10 @@ class TrackedKeys {
   // Pairs of a key and a connection.
   [[nodiscard]] size_t items() const { return items_; }
 
+  [[nodiscard]] size_t memory() const {
+    return entry_bytes_ + (keys_.bucket_count() + places_.capacity()) * sizeof(void*);
+  }
+
   // Makes sweep() pass over all keys once more.
   void note_closed() { needs_sweep_ = true; }
 
@@ -58,9 +62,12 @@ class TrackedKeys {
 
   using Keys = std::unordered_map<std::string, Readers, Hash, std::equal_to<>>;
 
+  [[nodiscard]] static size_t memory_of(const Keys::value_type& entry);
+
   Keys keys_;
   std::vector<Keys::value_type*> places_;  // so that one can be drawn
   size_t items_ = 0;
+  size_t entry_bytes_ = 0;
   size_t added_ = 0;  // items since the last sweep()
   int64_t sweep_credit_ = 0;
   size_t unswept_ = 0;        // the current pass has yet to check the places below this one

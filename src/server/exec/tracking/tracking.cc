@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -54,6 +55,7 @@ void Tracking::listen() {
   if (std::exchange(is_on_, true)) return;
   table_ = std::make_unique<TrackedKeys>(storage_.store().db(DbIndex{0}).secret());
   recent_ = std::make_unique<RecentChanges>(storage_.store().db(DbIndex{0}).secret());
+  bytes_max_ = memory_limit();
   storage_.outbox().add_listener(*this);
   looked_at_ = storage_.outbox().open_batch().size();
 }
@@ -110,6 +112,7 @@ void Tracking::follow_others() {
 
 void Tracking::begin(Session& session) {
   keep_limit();
+  overflowed_ = SessionId{0};
   current_ = &session;
   has_dropped_ = false;  // it may read what its client keeps without a word of it here
 }
@@ -133,6 +136,13 @@ void Tracking::remember(SessionId reader, const command::Command& command, Argum
 }
 
 void Tracking::remember(SessionId reader, std::string_view key) {
+  // No key is invalidated in the middle of a command, so a huge one costs its client's cache.
+  if (table_->memory() + key.size() > bytes_max_ + bytes_max_ / 4) [[unlikely]] {
+    const auto client = clients_.find(reader);
+    const bool is_new = std::exchange(overflowed_, reader) != reader;
+    if (is_new && client != clients_.end()) tell(*client->second, std::nullopt);
+    return;
+  }
   table_->add(key, reader);
   emptied_ns_.erase(reader);
   has_dropped_ = false;
@@ -249,15 +259,26 @@ void Tracking::tell_dropped(Session& session) {
   tell(session, std::nullopt);
 }
 
+// The rest is for buffers and requests. The table shrinks as the data grows.
+uint64_t Tracking::memory_limit() const {
+  if (QUORIS_PLANTED("memory: the tracking table has no limit")) return kNoHeapLimit;
+  return std::max(net_growth(storage_.budget().ceiling(), storage_.data_memory()) / 4, kMiB / 4);
+}
+
+bool Tracking::is_over_limit() const {
+  const auto keys_max = static_cast<size_t>(runtime_.values().tracking_table_max_keys);
+  return (keys_max != 0 && table_->keys() > keys_max) ||
+         (table_->memory() > bytes_max_ && table_->keys() > 0);
+}
+
 // More of them the longer the table is too large, so that it gets smaller in any case.
 void Tracking::keep_limit() {
-  const auto keys_max = static_cast<size_t>(runtime_.values().tracking_table_max_keys);
-  if (keys_max == 0 || table_->keys() <= keys_max) {
+  if (!is_over_limit()) {
     effort_ = 0;
     return;
   }
   ++effort_;
-  for (size_t left = kForgottenAtOnce * effort_; left > 0 && table_->keys() > keys_max; --left) {
+  for (size_t left = kForgottenAtOnce * effort_; left > 0 && is_over_limit(); --left) {
     tell_readers(std::string(table_->any(runtime_.env().rng)), {});
   }
 }
@@ -352,6 +373,7 @@ void Tracking::note_script_reads(SessionId reader, RecentChanges::Moment sent,
                                  std::span<const std::string> keys) {
   const auto client = clients_.find(reader);
   if (client == clients_.end()) return;
+  overflowed_ = SessionId{0};
   if (keys.empty()) tell(*client->second, std::nullopt);
   for (const std::string& key : keys) {
     if (recent_->may_have_changed(key, sent) || !is_notified_of(key)) {
@@ -380,6 +402,9 @@ void Tracking::on_changed(const member::ChangedKeys& changed) {
 // --- time ----------------------------------------------------------------------------------------
 
 void Tracking::end_turn() {
+  // On a replica the data also grows without commands.
+  bytes_max_ = memory_limit();
+  if (table_->memory() > bytes_max_) keep_limit();
   sweep(0);
   has_dropped_ = false;
   broadcasts_.take([this](const Broadcasts::Keys& keys, const Broadcasts::Listeners& listeners) {

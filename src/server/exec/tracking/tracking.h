@@ -9,7 +9,8 @@
 // behind the place of the reply. A script's reads are known only from its answer, and those that
 // may have changed since it was sent are invalidated at once.
 //
-// Limit: `tracking-table-max-keys`; of more keys some are taken for changed.
+// Limits: `tracking-table-max-keys`, and a share of the memory that the data leaves. Above them,
+// random keys are invalidated.
 // Source: redis.io, "Client-side caching in Redis"; the order of messages is redis-server 7.0.15's.
 #pragma once
 
@@ -118,6 +119,10 @@ class Tracking final : public store::BatchListener {
 
   [[nodiscard]] size_t prefixes() const { return broadcasts_.size(); }
 
+  [[nodiscard]] size_t memory() const { return table_ ? table_->memory() + sizeof *recent_ : 0; }
+
+  [[nodiscard]] uint64_t memory_limit() const;
+
   // --- store::BatchListener ---------------------------------------------------------------------
   void on_batch(std::span<const store::Mutation> batch) override;
 
@@ -151,6 +156,7 @@ class Tracking final : public store::BatchListener {
   void drop_all();
   // Tells the client to drop its whole cache, unless that only repeats the last message.
   void tell_dropped(Session& session);
+  [[nodiscard]] bool is_over_limit() const;
   void keep_limit();
   void sweep(size_t budget);
   // Now, or behind the reply that the session waits for.
@@ -174,6 +180,8 @@ class Tracking final : public store::BatchListener {
   // In a cluster: when each client was told to drop its cache, if it has read nothing since.
   std::map<SessionId, uint64_t> emptied_ns_;
   Broadcasts broadcasts_;
+  uint64_t bytes_max_ = 0;   // memory_limit(), as of the last turn
+  SessionId overflowed_{0};  // its running command has read more keys than the table may take
   std::vector<std::optional<std::string>> pending_;  // for the current session, behind its reply
   size_t looked_at_ = 0;                             // mutations of the open batch
   std::optional<DbIndex> flushed_;                   // the last database of a FLUSHALL so far
