@@ -10,7 +10,7 @@ from support.cluster import KNOWN_S, ClusterTest, key_at
 from support.datasets.json_data import rdb_length, with_checksum
 from support.generators.command_forms import extreme_forms
 from support.generators.command_samples import make_key, table_commands, usual
-from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
+from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris, wait_until
 from support.process_memory import peak_bytes
 
 MIB = 2**20
@@ -202,6 +202,27 @@ class OneNode(Limited):
             replies = client.pipeline([("SETRANGE", key, 8 * MIB, "x") for key in range(60)])
         self.assertFalse(replies[15].is_error)
         self.assertRegex(replies[-1].raw, b"^-OOM")
+
+    def test_a_limit_that_changes_takes_effect(self):
+        server = UnderResourceLimit(QUORIS, "--maxmemory", "50%")
+        self.addCleanup(server.stop)
+        client = self.enterContext(server.client())
+
+        def limits():
+            info = client.call("INFO", "memory")
+            return [int(re.search(name + rb":(\d+)", info)[1]) // MIB
+                    for name in (b"memory_limit", b"maxmemory")]
+
+        def resize(megabytes, expected):
+            resource.prlimit(server.pid, resource.RLIMIT_DATA, (megabytes * MIB, 400 * MIB))
+            wait_until(lambda: limits() == expected, f"the limits are {expected}", 30)
+
+        resize(240, [132, 66])
+        self.assertRegex(client.raw("SETRANGE", "k", 70 * MIB, "x"), REFUSED)
+        resize(400, [252, 126])
+        client.call("SETRANGE", "k", 70 * MIB, "x")
+        client.call("CONFIG", "SET", "maxmemory", "100mb")
+        resize(320, [192, 100])
 
     def test_reserved_filters_count_and_small_writes_may_pass_maxmemory(self):
         client = self.start("--maxmemory", "40mb", limit=1024 * MIB)

@@ -27,6 +27,7 @@
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/special_settings.h"
+#include "server/settings/usable_memory.h"
 #include "server/settings/versions.h"
 #include "switchover/failover.h"
 
@@ -57,6 +58,7 @@ Result<std::unique_ptr<Server>> Server::open(server::Settings& settings,
 Server::~Server() {
   copies_.reset();
   if (timers_) timers_->cancel(readiness_timer_);
+  if (timers_) timers_->cancel(memory_limit_timer_);
   signs_of_life_.reset();
   signals_.reset();
   if (loop_) loop_->clear_turn_handler();
@@ -210,6 +212,7 @@ Status Server::start() {
     report_readiness("");
   }
   schedule_tls_reload();
+  watch_memory_limit();
   // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.
   if (!keeps_nothing(values())) disk_->submit([] { return ok(); }, [](const Status&) {});
   set_busy(true);
@@ -383,6 +386,34 @@ Status Server::reload_tls() {
       Condition::certificate_rejected,
       loaded ? "" : "the TLS reload failed: " + loaded.error().message);
   return loaded;
+}
+
+// The kernel doesn't announce that a container was resized.
+void Server::watch_memory_limit() {
+  memory_limit_timer_ = timers_->schedule(kUsPerSecond, [this] {
+    if (is_serving_) follow_memory_limit();
+    watch_memory_limit();
+  });
+}
+
+void Server::follow_memory_limit() {
+  // Without a free descriptor, the container would seem to have no limit.
+  bool has_read_all = true;
+  const auto read = [&has_read_all](const std::string& path) {
+    Result<std::string> text = net::read_file(path);
+    if (!text && text.error().code == Errc::limit_exceeded) has_read_all = false;
+    return text;
+  };
+  const uint64_t bytes = server::usable_memory({.read = read, .match = &net::match_files});
+  if (!has_read_all || !settings_.follow_usable_memory(bytes)) return;
+  log().write(LogLevel::notice,
+              "the usable memory has changed: memory-limit is now {} bytes, and maxmemory {}",
+              values().memory_limit, values().maxmemory);
+  for (const std::string& warning : server::memory_warnings(values())) {
+    log().write(LogLevel::warning, "{}", warning);
+  }
+  node_->storage().budget().accept_present_data();
+  node_->settings_changed();
 }
 
 void Server::schedule_tls_reload() {

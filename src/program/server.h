@@ -104,6 +104,8 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   void reload();
   [[nodiscard]] Status reload_tls();
   void schedule_tls_reload();
+  void watch_memory_limit();
+  void follow_memory_limit();
   void announce();
   void remove_made_directories();
   [[nodiscard]] bool has_service_manager() const;
@@ -141,6 +143,7 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   std::unique_ptr<net::ProcessCopies> copies_;       // null: there was none
   TimerId readiness_timer_{0};
   TimerId tls_reload_timer_{0};
+  TimerId memory_limit_timer_{0};
   std::optional<control::StartMode> next_start_;
   bool has_stop_signal_ = false;
   bool is_serving_ = false;

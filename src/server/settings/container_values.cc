@@ -48,7 +48,8 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
   assignment.problem = assignment.words.front().empty() ? "the file is empty" : "";
 }
 
-// Leaves Redis's notation and malformed values to the setting's own parser.
+}  // namespace
+
 void resolve_size(Assignment& assignment, uint64_t memory_limit) {
   const SettingRow* const row = find_setting(assignment.name);
   if (row == nullptr || assignment.words.size() != 1) return;
@@ -77,8 +78,6 @@ void resolve_size(Assignment& assignment, uint64_t memory_limit) {
     assignment.notation = std::exchange(word, std::to_string(static_cast<uint64_t>(bytes)));
   }
 }
-
-}  // namespace
 
 void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files) {
   uint64_t limit = 0;

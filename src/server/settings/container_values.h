@@ -13,6 +13,9 @@
 
 namespace quoris::server {
 
+// Resolves one size. Leaves Redis's notation and malformed values to the setting's own parser.
+void resolve_size(Assignment& assignment, uint64_t memory_limit);
+
 // An assignment that cannot be resolved gets a `problem`, which makes startup fail.
 void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files);
 

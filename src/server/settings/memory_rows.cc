@@ -14,7 +14,8 @@ constexpr SettingRow kProcessMemoryRows[] = {
      .help = "Memory that the whole process may use. To stay within it, the node refuses requests "
              "and disconnects clients. A percentage in "
              "`maxmemory` refers to it. Set it if the node shares its machine. 0: the lowest of "
-             "the machine's memory, the container's limit and the process's resource limits."},
+             "the machine's memory, the container's limit and the process's resource limits, "
+             "which the node reads again every second."},
     {.name = "activedefrag",
      .group = SettingGroup::limits,
      .kind = YesNo{.field = &V::activedefrag},

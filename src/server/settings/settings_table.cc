@@ -8,6 +8,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "server/settings/buffer_limits.h"
+#include "server/settings/container_values.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/redis_names.h"
 #include "store/partition_layout.h"
@@ -153,6 +154,7 @@ Status Settings::apply(const Assignment& assignment) {
                              explained(*row, parsed.error()))};
   }
   sources_[index_of(*row)] = assignment.source;
+  if (row->name == "memory-limit") has_own_memory_limit_ = values_.memory_limit != 0;
   translated_.erase(row);
   if (assignment.is_secret_file || !assignment.notation.empty()) translated_[row] = assignment;
   if (!assignment.warning.empty()) add_warning(assignment.where + ": " + assignment.warning);
@@ -163,6 +165,23 @@ Status Settings::apply(const Assignment& assignment) {
 void Settings::set_usable_memory(uint64_t bytes) {
   values_.usable_memory = values_.memory_limit = bytes;
   derive_defaults();
+}
+
+bool Settings::follow_usable_memory(uint64_t bytes) {
+  if (has_own_memory_limit_ || bytes == 0 || bytes == values_.usable_memory) return false;
+  values_.usable_memory = values_.memory_limit = bytes;
+  for (auto& [row, assignment] : translated_) {
+    if (!assignment.notation.ends_with('%') ||
+        format_setting(*row, values_) != assignment.words.front()) {
+      continue;
+    }
+    Assignment again = assignment;
+    again.words = {assignment.notation};
+    resolve_size(again, bytes);
+    if (take_over(*row, again.words.front())) assignment = std::move(again);
+  }
+  derive_defaults();
+  return true;
 }
 
 void Settings::derive_defaults(std::span<const Picked> picked) {

@@ -106,6 +106,10 @@ class Settings {
   // Sets the default of `memory-limit`. Called before any assignment is applied.
   void set_usable_memory(uint64_t bytes);
 
+  // The machine or container now has so much memory. Unless `memory-limit` is given, it follows,
+  // and so does a percentage in `maxmemory` that is still in force. Returns true if they did.
+  [[nodiscard]] bool follow_usable_memory(uint64_t bytes);
+
   void lower_maxclients(int64_t maxclients) { values_.maxclients = maxclients; }
 
   // Puts a value of the cluster's map in force, in the form of CONFIG GET. False: it is none.
@@ -154,6 +158,7 @@ class Settings {
   std::map<std::string, std::string> without_effect_;
   // The startup assignments in force that came from a secret file or have a notation.
   std::map<const SettingRow*, Assignment> translated_;
+  bool has_own_memory_limit_ = false;  // it is given, and not as 0
   std::string config_file_;
   std::vector<std::string> warnings_;
 };
