@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "admin/rows/rows.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/control/offline/check.h"
 #include "cluster/control/offline/recover.h"
@@ -618,5 +619,8 @@ int main(int argc, char** argv) {
   for (const std::string& shown : quoris::server::mask_secrets(arguments)) {
     shown.copy(*++argv, shown.size());
   }
+#ifdef QUORIS_PLANTED_BUGS
+  if (const char* const bug = std::getenv("PLANTED_BUG")) quoris::plant_bug(bug);
+#endif
   return quoris::run_program(arguments);
 }

@@ -77,6 +77,7 @@ MARKS = {
         "test_command_memory.CommandTable.*",
         "test_copy.*.test_a_backlog_*",
         "test_greedy_clients.*.test_the_command_table",
+        "test_unclaimed_memory.*.test_the_command_table",
         "test_search_cluster.Changes.test_scores_*",
         "test_copy.*.test_a_bitfield_that_*",
         "test_copy.*.test_a_failed_bitfield_at_*",

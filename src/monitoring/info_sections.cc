@@ -198,6 +198,8 @@ void write_memory(MonitoringParts& node, InfoWriter& out) {
           node.storage.store().lazily_freed() - node.runtime.stats().lazily_freed_before);
   out.add("allocator_muzzy", 0);  // jemalloc is run without lazy purging
   out.add("memory_limit", node.runtime.values().memory_limit);
+  out.add("mem_send_queues", node.runtime.host().send_queue_bytes());
+  out.add("mem_unclaimed", memory.unclaimed);
   for (const MemoryPart& part : memory.parts) {
     out.add(fmt::format("mem_budget_{}", part.name),
             fmt::format("used={},limit={}", part.used, part.limit));

@@ -8,6 +8,7 @@
 
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
+#include "server/storage/indexing.h"
 #include "view/node_view.h"
 
 namespace quoris::server {
@@ -26,20 +27,33 @@ std::vector<MemoryPart> memory_parts(NodeView& node, const MemoryFigures& figure
   const uint64_t journal =
       store.has_needed(store::DataFormat::journal) ? node.storage.hidden_memory() : 0;
   const uint64_t spools = raw(store.partitions()) > 1 ? limits.spools : 0;
-  return {{"backlog", use.backlog, limits.backlog},
-          {"journal", journal, limits.backlog + limits.journal_lag + spools},
-          {"peer_buffers", use.peer_buffers, limits.peer_buffer * peers},
-          {"results", use.results, use.results_limit},
-          {"tombstones", use.tombstones, limits.tombstones},
-          {"staging", use.staging, limits.staging},
-          {"exports", node.exec.exports().memory(), limits.exports},
-          {"waits", waits, wait_registrations_limit(node.runtime.values())},
-          {"tracking", node.exec.tracking().memory(), node.exec.tracking().memory_limit()},
-          {"log", figures.log, limits.log},
-          {"reserve", node.storage.resident_memory().reserve(), limits.reserve},
-          {"fragmentation", figures.allocator.fragmentation(),
-           node.runtime.values().active_defrag_ignore_bytes},
-          {"free_pages", figures.allocator.free_pages, limits.free_pages}};
+  return {
+      {"data", node.storage.data_memory(), node.storage.budget().growth_limit(Growth::consumer)},
+      {"backlog", use.backlog, limits.backlog},
+      {"journal", journal, limits.backlog + limits.journal_lag + spools},
+      {"peer_buffers", use.peer_buffers, limits.peer_buffer * peers},
+      {"results", use.results, use.results_limit},
+      {"tombstones", use.tombstones, limits.tombstones},
+      {"staging", use.staging, limits.staging},
+      {"exports", node.exec.exports().memory(), limits.exports},
+      {"waits", waits, wait_registrations_limit(node.runtime.values())},
+      {"tracking", node.exec.tracking().memory(), node.exec.tracking().memory_limit()},
+      {"log", figures.log, limits.log},
+      {"reserve", node.storage.resident_memory().reserve(), limits.reserve},
+      {"fragmentation", figures.allocator.fragmentation(),
+       node.runtime.values().active_defrag_ignore_bytes},
+      {"free_pages", figures.allocator.free_pages, limits.free_pages}};
+}
+
+// Returns the heap that the modules account for. Without a claim, memory can be neither limited nor
+// shed, so the tests demand that the rest of the heap doesn't grow.
+uint64_t claimed_memory(NodeView& node, const MemoryFigures& figures) {
+  constexpr uint64_t kSocketBytes = 640;  // a stream, libuv's handle and the entry in Clients
+  const search::Engine& engine = node.storage.indexing().engine();
+  return node.storage.data_memory() + node.storage.hidden_memory() + figures.clients +
+         figures.clients_count * kSocketBytes + figures.log + figures.replication +
+         node.exec.tracking().memory() + node.exec.exports().memory() + engine.dead_memory() +
+         engine.used_query_memory();
 }
 
 }  // namespace
@@ -94,6 +108,7 @@ MemoryFigures memory_figures(NodeView& node) {
   }
   figures.backlog = budgeted.backlog;
   figures.parts = memory_parts(node, figures, budgeted);
+  figures.unclaimed = difference(figures.used, claimed_memory(node, figures));
 
   // In a cluster the clients' buffers are part of what is not counted.
   figures.overhead = figures.startup + figures.uncounted;

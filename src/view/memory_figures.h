@@ -38,7 +38,8 @@ struct MemoryFigures {
   uint64_t replication = 0;  // all that the data path keeps for other nodes
   uint64_t backlog = 0;      // a part of that
   uint64_t overhead = 0;
-  uint64_t dataset = 0;  // used, less the overhead
+  uint64_t dataset = 0;   // used, less the overhead
+  int64_t unclaimed = 0;  // used, less all that some module accounts for
   uint64_t resident = 0;
   uint64_t keys = 0;
   uint64_t clients_count = 0;
