@@ -143,6 +143,13 @@ void Driver::end_one(SessionId id, const AskedAt& asked, uint64_t began_ns, Resp
   count_error(response.reply);
 }
 
+void Driver::spoil_watch(SessionId id) {
+  Session* const session = connections_.clients().find(id);
+  if (session == nullptr || !session->is_watching()) return;
+  session->watched().spoil();
+  if (session->in_multi()) session->transaction()->outdated = true;
+}
+
 void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {
   const bool is_write = writes > 0;
   open_writes_ -= writes;

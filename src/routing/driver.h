@@ -73,6 +73,9 @@ class Driver {
   [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
 
   // Returns true if a write is in flight, even one whose connection has closed.
+  // Makes the session's next EXEC run nothing, if it still watches keys.
+  void spoil_watch(SessionId id);
+
   [[nodiscard]] bool has_open_writes() const { return open_writes_ > 0; }
 
   // Adds a request to the statistics. `took_ns` is the time until its reply could leave.

@@ -556,6 +556,10 @@ Executor::ReadKeys Executor::keys_of(std::string_view content) const {
 
 std::span<const std::string_view> Executor::only_keys_read(std::string_view content) {
   RemoteRequestReader request(content);
+  if (request.kind() == RemoteRequestKind::versions) {
+    request.words(keys_read_);
+    return keys_read_;
+  }
   if (request.kind() != RemoteRequestKind::command || !request.skip_to_commands()) return {};
   request.words(arguments_);
   if (!request.is_good() || !request.at_end() || arguments_.empty()) return {};
@@ -564,6 +568,12 @@ std::span<const std::string_view> Executor::only_keys_read(std::string_view cont
   keys_read_.clear();
   add_declared_keys(*command, arguments_, keys_read_);
   return keys_read_;
+}
+
+// A deposed primary gives WATCH an outdated version at worst, and EXEC then runs nothing.
+Executor::Confirmer Executor::confirmer_of(std::string_view content) const {
+  const RemoteRequestKind kind = RemoteRequestReader(content).kind();
+  return kind == RemoteRequestKind::versions ? Confirmer::nobody : Confirmer::majority;
 }
 
 // Returns null for an unknown command, which only a node of another version can have sent.

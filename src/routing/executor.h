@@ -51,6 +51,7 @@ class Executor final : public member::Executor {
                                              std::string_view content) const override;
   [[nodiscard]] ReadKeys keys_of(std::string_view content) const override;
   [[nodiscard]] std::span<const std::string_view> only_keys_read(std::string_view content) override;
+  [[nodiscard]] Confirmer confirmer_of(std::string_view content) const override;
 
   [[nodiscard]] DbIndex database_of(std::string_view content) const override {
     return RemoteRequestReader(content).database();

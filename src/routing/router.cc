@@ -359,14 +359,8 @@ Routed Router::route_other(Session& session, const command::Command& command, Ar
                            resp::ReplyWriter& reply) {
   const command::CommandSpec& spec = *command.spec;
   if (spec.has(command::runs_queue)) return route_exec(session, command, reply);
-  if (spec.has(command::watches) && !session.in_multi()) {
-    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
-    if (!refuse_database(session.db, reply) && !refuse_if_cut_off(session, true, reply)) {
-      driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)), {},
-                  WriteRank::plain, {Recording::Kind::local, &command, arguments});
-    }
-    return Routed::away;
-  }
+  if (spec.has(command::watches) && !session.in_multi())
+    return route_watch({session, command, arguments}, reply);
   if (is_publish(command)) return route_message(session, command, arguments);
   if (!spec.has(command::traces)) return Routed::here;
   // The command inside TRACE can't wait by itself.

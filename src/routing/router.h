@@ -120,6 +120,7 @@ class Router final : public CommandRouter {
   // Routes a command that is no data command.
   [[nodiscard]] Routed route_other(Session& session, const command::Command& command,
                                    Arguments arguments, resp::ReplyWriter& reply);
+  [[nodiscard]] Routed route_watch(const Call& call, resp::ReplyWriter& reply);
   [[nodiscard]] Routed route_exec(Session& session, const command::Command& command,
                                   resp::ReplyWriter& reply);
   [[nodiscard]] Routed route_message(Session& session, const command::Command& command,

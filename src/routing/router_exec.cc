@@ -1,4 +1,4 @@
-// The Router's steps for EXEC, which takes its whole queue along one route.
+// The Router's steps for WATCH and for EXEC, which takes its whole queue along one route.
 #include <algorithm>
 #include <optional>
 #include <vector>
@@ -19,6 +19,18 @@
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
+
+Routed Router::route_watch(const Call& call, resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  // WATCH always needs the primary, so a node that is cut off refuses it like a write.
+  if (refuse_database(session.db, reply) || refuse_if_cut_off(session, true, reply) ||
+      in_place_.run_watch(call)) {
+    return Routed::away;
+  }
+  driver_.run(session, plan_watch(storage_, session, call.arguments.subspan(1)), {},
+              WriteRank::plain, {Recording::Kind::local, &call.command, call.arguments});
+  return Routed::away;
+}
 
 Routed Router::route_exec(Session& session, const command::Command& command,
                           resp::ReplyWriter& reply) {

@@ -113,6 +113,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
     if (!keys.empty()) result.awaited = context_.local_reads().awaited_by(index_, keys);
   }
   set_awaited(reply, result);
+  if (reply.condition.is_read) spare_map_check(request, reply.condition);
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {
@@ -125,6 +126,15 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   }
   gate_.add(std::move(reply));
   context_.executor().serve_blocked_clients();
+}
+
+void RequestRunner::spare_map_check(const Request& request, ReplyGate::Condition& condition) const {
+  using Confirmer = member::Executor::Confirmer;
+  if (condition.level != Level::quorum && condition.level != Level::strong) return;
+  if (context_.executor().confirmer_of(request.content) == Confirmer::nobody) {
+    condition.is_read = false;
+    condition.watched = 0;
+  }
 }
 
 void RequestRunner::run_hint(NodeNumber from, const Request& hint) {

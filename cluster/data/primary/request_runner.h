@@ -64,6 +64,8 @@ class RequestRunner {
   [[nodiscard]] uint64_t count() const { return replica_.state().position.count; }
 
   [[nodiscard]] ReplyGate::Condition condition_of(const LocalRun& run) const;
+  // Removes the map check from the condition of a request that changed nothing, if it needs none.
+  void spare_map_check(const Request& request, ReplyGate::Condition& condition) const;
   [[nodiscard]] ResultTable::Found look_up(const Origin& origin, const Request& request,
                                            const Lookup& lookup);
   void answer_retry(NodeNumber from, const Request& request, const ResultTable::Found& found);

@@ -111,6 +111,16 @@ class Executor {
     return {};
   }
 
+  // The nodes that must confirm the primary's epoch, if a request at QUORUM has changed nothing.
+  enum class Confirmer : uint8_t {
+    majority,  // after the request has run
+    nobody,    // a stale reply does no harm
+  };
+
+  [[nodiscard]] virtual Confirmer confirmer_of(std::string_view /*content*/) const {
+    return Confirmer::majority;
+  }
+
   // Returns true if the request that has just run called no write command. It may still have
   // changed the partition, by expiry or eviction.
   [[nodiscard]] virtual bool has_only_read() const { return false; }

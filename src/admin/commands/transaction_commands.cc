@@ -214,11 +214,16 @@ void handle_watch(NodeContext& context) {
     return;
   }
   WatchedKeys& watched = session.watched();
-  const store::Keyspace& keyspace = context.node().storage.store().db(session.db);
+  Runtime& runtime = context.node().runtime;
+  // All keyspaces hash alike.
+  const store::Keyspace& keyspace = context.node().storage.store().db(DbIndex{0});
   for (size_t index = 1; index < context.count(); ++index) {
     const store::HashedKey key = keyspace.hashed(context.argument(index));
     if (watched.contains(session.db, key)) continue;
-    watched.add(session.db, key, begin_watch(context.node().exec, session.db, key));
+    // In a cluster, WATCH runs here only if this node is the primary of its keys.
+    const DbIndex db =
+        runtime.replication() == nullptr ? session.db : runtime.database_of(key.bytes, session.db);
+    watched.add(session.db, key, begin_watch(context.node().exec, db, key));
   }
   context.reply().ok();
 }

@@ -84,7 +84,7 @@ void SegmentJournal::add(const Entry& entry, Session& session,
     }
     session.transaction()->for_each(
         [this](const command::Command& /*command*/, auto words) { content_.words(words); });
-  } else {
+  } else if (!entry.is_watch) {
     content_.words(arguments);
   }
   entries_.emplace_back(entry).content_end = static_cast<uint32_t>(bytes());
@@ -133,6 +133,7 @@ member::Command SegmentJournal::command_at(size_t index) const {
     content.append(content_.bytes(), 0, header_bytes_);
     content.append(content_.bytes(), begin, entry.content_end - begin);
     if (entry.is_exec) set_request_kind(content, RemoteRequestKind::transaction);
+    if (entry.is_watch) set_request_kind(content, RemoteRequestKind::empty);
   }
   return {.connection = connection_,
           .partition = partition_,

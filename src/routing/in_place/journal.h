@@ -48,6 +48,7 @@ class SegmentJournal {
     WriteRank lower_rank = WriteRank::none;
     bool is_read = false;
     bool is_exec = false;
+    bool is_watch = false;  // it keeps its versions, so its retry is an empty request
     bool may_retry = true;
   };
 

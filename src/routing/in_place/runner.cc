@@ -52,10 +52,14 @@ bool has_only_segment_entries(const Transaction& transaction) {
   });
 }
 
-// Returns true if the command is an entry, or has a fixed reply and changes only the MULTI queue.
+// Returns true if the command is an entry, or has a fixed reply and changes only the connection's
+// transaction.
 bool may_follow_segment(Session& session, const command::Command& command) {
   if (may_be_single_entry(command)) return true;
-  if (!session.in_multi()) return command.spec->name == "MULTI";
+  if (!session.in_multi()) {
+    const std::string_view name = command.spec->name;
+    return command.has(command::watches) || name == "MULTI" || name == "UNWATCH";
+  }
   return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
 }
 
@@ -187,6 +191,36 @@ bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
   return true;
 }
 
+bool InPlaceRunner::run_watch(const Call& call) {
+  Session& session = call.session;
+  Runtime& runtime = parts_.runtime;
+  const DbIndex first = runtime.database_of(call.arguments[1]);
+  const auto is_beside_first = [&](std::string_view key) {
+    return runtime.database_of(key) == first;
+  };
+  const member::OrderedWork work{.partition = PartitionIndex{raw(first)},
+                                 .order = {.is_strict = session.strict_order}};
+  const bool may_run = parts_.replication.requests().is_primary(work.partition) &&
+                       may_have_segments(session) && !is_too_large_in_place(call.arguments) &&
+                       runtime.gate().allows(GateAction::exec_in_place) &&
+                       runtime.cluster()->map().is_founded() &&
+                       (runtime.partitions() == 1 ||
+                        std::ranges::all_of(call.arguments.subspan(2), is_beside_first));
+  if (segments_.is_growing() && (!may_run || work.partition != segments_.partition()))
+    segments_.close();
+  if (!may_run) return false;
+  const Level write = write_level(session.consistency);
+  auto run =
+      segments_.is_growing() ? admit_next(session, work, write) : admit(session, work, write);
+  if (!run) return false;
+  // At STRONG, the reply needs no segment while nothing is open and the lease is valid.
+  if (run->read == Level::quorum) run->read = Level::strong;
+  return parts_.shared.tracer().run_in_place(work.partition, [&] {
+    run_entry(call, work, *run);
+    return true;
+  });
+}
+
 // --- admission ----------------------------------------------------------------------------------
 
 std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
@@ -237,6 +271,10 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
   LocalCaller caller(session, parts_.replication.keyspace(partition, session.db));
   resp::ReplyWriter writer(out, session.protocol);
   Dispatcher& dispatcher = parts_.exec.dispatcher();
+  if (call.command.has(command::watches)) {
+    --session.commands_executed;  // the dispatcher counts both the call and the routing
+    return dispatcher.call(session, call.command, call.arguments, call.key, writer);
+  }
   if (!call.command.has(command::runs_queue)) {
     return dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
   }
@@ -268,6 +306,11 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
     return;
   }
   member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
+  const bool is_watch = call.command.has(command::watches);
+  if (is_watch) {
+    result.needs_confirmation = false;
+    result.watched = 0;
+  }
   const bool is_first = !is_appended || !segments_.fits(result);
   // A failover retries the connection's open writes, but only if no later command was answered. So
   // a segment's first entry waits for them, and thereby the whole segment.
@@ -293,6 +336,7 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .lower_rank = work.order.lower_rank,
                  .is_read = run.is_read,
                  .is_exec = call.command.has(command::runs_queue),
+                 .is_watch = is_watch,
                  .may_retry = !has_blocked(began_ns)},
                 result, call.arguments);
 }
@@ -304,6 +348,12 @@ void InPlaceRunner::await_only_keys(const Call& call, PartitionIndex partition,
   if (has_one_key(command) && may_be_segment_entry(command)) {
     const Arguments key = call.arguments.subspan(static_cast<size_t>(command.first_key), 1);
     result.awaited = requests.awaited_by(partition, key);
+    return;
+  }
+  if (command.has(command::watches)) {
+    result.awaited = QUORIS_PLANTED("watch: an uncommitted version is not waited for")
+                         ? 0
+                         : requests.awaited_by(partition, call.arguments.subspan(1));
     return;
   }
   std::vector<std::string_view> keys;

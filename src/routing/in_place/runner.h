@@ -71,6 +71,10 @@ class InPlaceRunner {
   // REQUIRES: this node is the partition's primary.
   [[nodiscard]] bool run_exec(const Call& call, PartitionIndex partition);
 
+  // The same for a WATCH outside MULTI. Its reply waits until the versions that it has taken are
+  // committed, but not for a confirmation of the epoch.
+  [[nodiscard]] bool run_watch(const Call& call);
+
   [[nodiscard]] const Segments& segments() const { return segments_; }
 
   [[nodiscard]] uint64_t appended_reads() const { return appended_reads_; }

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "routing/driver.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
@@ -132,6 +133,13 @@ std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
 
 void Segments::on_entry_ended(const Open& segment, size_t index, Response& response) {
   const SegmentJournal::Entry& entry = segment.journal.entries()[index];
+  // An error would deny that a pipelined EXEC has run, which the versions have guarded.
+  if (entry.is_watch && response.outcome != member::Outcome::done) {
+    QUORIS_REACHED("server: a WATCH in a segment fails");
+    if (!QUORIS_PLANTED("watch: a version that timed out stays valid"))
+      driver_.spoil_watch(segment.slot.session);
+    response = {};
+  }
   driver_.end_one(segment.slot.session, asked_at(segment.journal.levels(), !entry.is_read),
                   segment.began_ns, response);
 }
