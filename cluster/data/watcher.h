@@ -19,8 +19,9 @@ class Watcher {
  public:
   struct Reply {
     Level level = Level::quorum;
-    uint64_t count = 0;  // the number of the newest change that the reply reflects
-    uint64_t read = 0;   // the result of on_read(), or 0 if the command changed data
+    uint64_t count = 0;       // the number of the newest change that the reply reflects
+    uint64_t read = 0;        // the result of on_read(), or 0 if the command changed data
+    NodeNumber confirmer{0};  // the request's sender, if that replaces the map check
   };
 
   Watcher(const Watcher&) = delete;

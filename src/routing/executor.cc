@@ -570,10 +570,18 @@ std::span<const std::string_view> Executor::only_keys_read(std::string_view cont
   return keys_read_;
 }
 
-// A deposed primary gives WATCH an outdated version at worst, and EXEC then runs nothing.
 Executor::Confirmer Executor::confirmer_of(std::string_view content) const {
-  const RemoteRequestKind kind = RemoteRequestReader(content).kind();
-  return kind == RemoteRequestKind::versions ? Confirmer::nobody : Confirmer::majority;
+  switch (RemoteRequestReader(content).kind()) {
+    case RemoteRequestKind::versions:
+      // A deposed primary gives WATCH an outdated version at worst, and EXEC then runs nothing.
+      return Confirmer::nobody;
+    case RemoteRequestKind::command:
+    case RemoteRequestKind::transaction:
+    case RemoteRequestKind::bundle:
+      return Confirmer::sender;
+    default:
+      return Confirmer::majority;
+  }
 }
 
 // Returns null for an unknown command, which only a node of another version can have sent.

@@ -14,6 +14,10 @@ Outcome outcome_of_unconfirmed(const ReplyGate::Reply& reply) {
   return reply.condition.is_read ? Outcome::refused : Outcome::uncertain;
 }
 
+bool needs_confirmation(const ReplyGate::Condition& condition) {
+  return condition.is_read && condition.confirmer == NodeNumber{0};
+}
+
 }  // namespace
 
 ReplyGate::Condition confirmation_of(const Context& context, uint64_t count) {
@@ -28,6 +32,11 @@ void ReplyGate::inherit(ReplyGate& last) {
   replies_ = std::exchange(last.replies_, {});
   bytes_.set(last.bytes_.take());
   progress_us_ = last.progress_us_;
+  // The sender and this node may be no majority of the new epoch's replicas.
+  for (Reply& reply : replies_) {
+    if (std::exchange(reply.condition.confirmer, NodeNumber{0}) != NodeNumber{0})
+      reply.round = context_.rounds().join(index_);
+  }
 }
 
 bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_us) const {
@@ -45,7 +54,7 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
       if (!progress_.is_on_quorum(condition.count)) return false;
       break;
   }
-  if (!condition.is_read) return true;
+  if (!needs_confirmation(condition)) return true;
   if (condition.level == Level::strong &&
       (context_.has_lease(now_us) || QUORIS_PLANTED("data: a lease never ends"))) {
     return true;
@@ -57,9 +66,11 @@ bool ReplyGate::is_met(const Condition& condition, uint64_t round, uint64_t now_
 void ReplyGate::note_passed(const Condition& condition) {
   answered_ = std::max(answered_, condition.count);
   if (Watcher::installed != nullptr) [[unlikely]] {
-    Watcher::installed->on_reply(
-        index_, entry_,
-        {.level = condition.level, .count = condition.count, .read = condition.watched});
+    Watcher::installed->on_reply(index_, entry_,
+                                 {.level = condition.level,
+                                  .count = condition.count,
+                                  .read = condition.watched,
+                                  .confirmer = condition.confirmer});
   }
   if (condition.level < Level::quorum) return;
   promised_.by_quorum = std::max(promised_.by_quorum.value_or(0), condition.count);
@@ -80,7 +91,7 @@ bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
 
 void ReplyGate::add(Reply&& reply) {
   const Condition& condition = reply.condition;
-  if (condition.is_read && context_.needs_map_check(condition.level)) {
+  if (needs_confirmation(condition) && context_.needs_map_check(condition.level)) {
     reply.round = context_.rounds().join(index_);
   }
   bytes_ += reply.bytes();
@@ -115,7 +126,7 @@ void ReplyGate::release(uint64_t now_us) {
   replies_.erase_if([&](Reply& reply) {
     const Condition& condition = reply.condition;
     if (!is_met(condition, reply.round, now_us)) {
-      const bool needs_lease = condition.is_read && condition.level == Level::strong;
+      const bool needs_lease = needs_confirmation(condition) && condition.level == Level::strong;
       if (needs_lease && reply.round == 0 && !context_.has_lease(now_us)) {
         reply.round = context_.rounds().join(index_);
       }

@@ -2,7 +2,7 @@
 //
 // A reply may leave when enough replicas have the newest change that its request has seen. If the
 // request changed nothing, a quorum must also confirm that no newer epoch exists; at STRONG the
-// lease does that.
+// lease does that, and of up to three replicas, so does the one that has sent the request.
 //
 // Invariant: every reply that is added is answered once: done, or given up at its timeout or at the
 // end of the epoch.
@@ -26,9 +26,10 @@ class ReplyGate {
   // The condition that must be met before a reply may be sent to the client.
   struct Condition {
     Level level = Level::quorum;
-    uint64_t count = 0;    // the change that the replicas must have
-    bool is_read = false;  // the request, or one command of a segment, changed nothing
-    uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
+    uint64_t count = 0;       // the change that the replicas must have
+    bool is_read = false;     // the request, or one command of a segment, changed nothing
+    uint64_t watched = 0;     // from Watcher::on_read(), for the simulator
+    NodeNumber confirmer{0};  // the request's sender, if it has confirmed the epoch by sending it
   };
 
   struct Reply {

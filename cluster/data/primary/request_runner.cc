@@ -113,7 +113,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
     if (!keys.empty()) result.awaited = context_.local_reads().awaited_by(index_, keys);
   }
   set_awaited(reply, result);
-  if (reply.condition.is_read) spare_map_check(request, reply.condition);
+  if (reply.condition.is_read) spare_map_check(from, request, reply.condition);
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {
@@ -128,12 +128,23 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   context_.executor().serve_blocked_clients();
 }
 
-void RequestRunner::spare_map_check(const Request& request, ReplyGate::Condition& condition) const {
+// A request names its epoch, so its sender knew no newer one after the client's command had
+// arrived. If the sender and this node are a majority, no newer epoch had begun by then.
+void RequestRunner::spare_map_check(NodeNumber from, const Request& request,
+                                    ReplyGate::Condition& condition) const {
   using Confirmer = member::Executor::Confirmer;
   if (condition.level != Level::quorum && condition.level != Level::strong) return;
-  if (context_.executor().confirmer_of(request.content) == Confirmer::nobody) {
+  const Confirmer confirmer = context_.executor().confirmer_of(request.content);
+  if (confirmer == Confirmer::nobody) {
     condition.is_read = false;
     condition.watched = 0;
+  }
+  if (confirmer != Confirmer::sender || from == context_.self() || entry_.is_moving()) return;
+  const auto knows_epoch = [&](NodeNumber node) { return node == from || node == context_.self(); };
+  if (is_majority(entry_.replicas, knows_epoch) ||
+      QUORIS_PLANTED("reads: any sender confirms the epoch")) {
+    QUORIS_REACHED("data: the sender of a read confirms the epoch");
+    condition.confirmer = from;
   }
 }
 

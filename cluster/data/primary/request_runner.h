@@ -65,7 +65,8 @@ class RequestRunner {
 
   [[nodiscard]] ReplyGate::Condition condition_of(const LocalRun& run) const;
   // Removes the map check from the condition of a request that changed nothing, if it needs none.
-  void spare_map_check(const Request& request, ReplyGate::Condition& condition) const;
+  void spare_map_check(NodeNumber from, const Request& request,
+                       ReplyGate::Condition& condition) const;
   [[nodiscard]] ResultTable::Found look_up(const Origin& origin, const Request& request,
                                            const Lookup& lookup);
   void answer_retry(NodeNumber from, const Request& request, const ResultTable::Found& found);

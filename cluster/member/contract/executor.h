@@ -114,6 +114,7 @@ class Executor {
   // The nodes that must confirm the primary's epoch, if a request at QUORUM has changed nothing.
   enum class Confirmer : uint8_t {
     majority,  // after the request has run
+    sender,    // a client's command: its node may do so, by sending it
     nobody,    // a stale reply does no harm
   };
 

@@ -83,6 +83,10 @@ void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partitio
     note_shown(index, {.synced = entry.epoch, .count = reply.count});
   if (reply.read == 0 || reply.level < Level::quorum) return;
   if (is_vouched_for(index, entry, entry.primary.node, reply.read)) return;
+  const auto has_sent_or_run = [&](NodeNumber node) {
+    return node == reply.confirmer || node == entry.primary.node;
+  };
+  if (!entry.is_moving() && data::is_majority(entry.replicas, has_sent_or_run)) return;
   if (reply.level == Level::strong && has_lease(entry.primary.node)) return;
   complain_of(index, fmt::format("node {} answers a command without effect, but neither a lease "
                                  "nor a majority can vouch that epoch {} was the newest",

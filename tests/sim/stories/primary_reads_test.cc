@@ -88,6 +88,33 @@ TEST_CASE("primary reads: a forwarded read waits only for changes of its key", "
   CHECK(f.reader.replies() == "new");
 }
 
+// Returns true if the reply waits while the primary's map checks are held.
+bool needs_map_check(Role reader_at, const std::string& command, const Setup& setup = {}) {
+  ScriptedCluster cluster(setup);
+  Connection& reader = cluster.connect(reader_at);
+  reader.expect("HSET x field 1", "1");
+  cluster.run();
+  cluster.hold<data::MapCheckRequest>(kPrimaryX, {kReplica1, kReplica2, kSequencer, kPrimaryY});
+  reader.send(command);
+  return !reader.has_reply();
+}
+
+TEST_CASE("primary reads: the request of a replica confirms the epoch", "[sim][stories]") {
+  for (const std::string command : {"TTL x", "HKEYS x", "HSCAN x 0", "HSETNX x field 2",
+                                    "EVAL \"return redis.call('HLEN', 'x')\" 1 x"}) {
+    CAPTURE(command);
+    CHECK_FALSE(needs_map_check(kReplica1, command));
+  }
+  tell("reads: any sender confirms the epoch",
+       [] { return needs_map_check(kCoordinator, "TTL x"); });
+  CHECK(needs_map_check(kPrimaryX, "TTL x"));
+  CHECK(needs_map_check(kReplica1, "CONSISTENCY ALL TTL x"));
+  CHECK(needs_map_check(
+      kReplica1, "TTL x",
+      {.replicas = {{"x", {kPrimaryX, kReplica1, kReplica2, kSequencer, kPrimaryY}}},
+       .replication_factor = 5}));
+}
+
 bool is_write_retried(Role reader_at) {
   Fixture f(reader_at);
   const Hold& changes = f.hold_changes();
