@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -225,9 +226,28 @@ void Partition::acknowledge() {
                      "partition {}: this replica has written its log up to offset {}", raw(index_),
                      *count);
   const Acknowledged own{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count};
-  if (leadership_ == nullptr) return context_.peers().acknowledge(entry_.primary.node, own);
+  if (leadership_ == nullptr) {
+    state_fsync();
+    return context_.peers().acknowledge(entry_.primary.node, own);
+  }
   leadership_->on_acknowledged(context_.self(), *count);
   share_acknowledgement(own);
+}
+
+void Partition::state_fsync() {
+  const bool is_fsynced = context_.parts().journal.is_acknowledged_fsynced();
+  const NodeNumber node = entry_.primary.node;
+  Peers::Peer& peer = context_.peers().at(node);
+  if (peer.told_fsynced == is_fsynced) [[likely]]
+    return;
+  // The map's release is that of the peer's current process only if their boots agree.
+  const topology::Member* const member = context_.map().find(node);
+  if (is_fsynced && (member == nullptr || member->boot != peer.boot ||
+                     !topology::supports(*member, topology::Feature::held_acknowledgements))) {
+    return;
+  }
+  peer.told_fsynced = is_fsynced;
+  context_.peers().send(node, FsyncNotice{.is_fsynced = is_fsynced});
 }
 
 // Only nodes that read ask whether their replicas are stable, and the sequencer about a prepare

@@ -152,6 +152,8 @@ class Partition {
   void remember_predecessor(Epoch next);
   [[nodiscard]] uint64_t predecessors_until_us();
   void acknowledge();
+  // Tells the primary whether the next acknowledgement states an fsync, if that has changed.
+  void state_fsync();
   // Passes this primary's acknowledgement on to the replicas that need it for is_stable().
   void share_acknowledgement(const Acknowledged& own);
   void on_in_sync();

@@ -289,6 +289,8 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Acknowledgements>) {
     return on_acknowledgements(from, message);
+  } else if constexpr (std::is_same_v<Message, FsyncNotice>) {
+    context_.peers().at(from).heard_fsynced = message.is_fsynced;
   } else if constexpr (std::is_same_v<Message, CommitPositions>) {
     return commit_guard_.on_positions(message);
   } else if constexpr (std::is_same_v<Message, Cancellation>) {

@@ -196,6 +196,8 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] std::optional<uint64_t> lag_of(PartitionIndex partition, NodeNumber node) const;
   // Returns true if all replicas are in sync and reachable. REQUIRES: the partition is led here.
   [[nodiscard]] bool are_all_replicas_available(PartitionIndex partition) const;
+  // Counts the replicas that have all answered writes. REQUIRES: is_led_here(), and no locks.
+  [[nodiscard]] HeldAcknowledgements held_acknowledgements(PartitionIndex partition) const;
   // Counts the other replicas that satisfy min-replicas-to-write. REQUIRES: is_led_here().
   [[nodiscard]] size_t good_replicas(PartitionIndex partition, uint64_t lag_max_us) const;
   // Returns true if this node has a lease and its replicas are in sync, ignoring brief lapses.

@@ -44,6 +44,14 @@ std::optional<uint64_t> Replication::lag_of(PartitionIndex partition, NodeNumber
 
 // A node that was cut off can be in sync before it has heard the leader, and still refuses clients.
 // The leader marks it up only after that.
+HeldAcknowledgements Replication::held_acknowledgements(PartitionIndex partition) const {
+  const data::Leadership& leadership = replicator_->partition(partition).leadership();
+  // A transaction across partitions is answered without this partition's reply gate.
+  const data::Progress& progress = leadership.progress();
+  return progress.acknowledgements_of(partitions() > 1 ? progress.newest()
+                                                       : leadership.gate().answered());
+}
+
 bool Replication::are_all_replicas_available(PartitionIndex partition) const {
   const data::Partition& led = replicator_->partition(partition);
   const auto is_down = [this](NodeNumber node) {

@@ -12,6 +12,7 @@ namespace {
 
 constexpr auto kGates = std::to_array<FeatureGate>({
     {.feature = Feature::verified_refills, .since = "0.7.0"},
+    {.feature = Feature::held_acknowledgements, .since = "0.7.0"},
     {.feature = Feature::independent_reads, .since = "0.7.0"},
     {.feature = Feature::long_epoch_history, .since = "0.7.0"},
     {.feature = Feature::reported_interruptions, .since = "0.7.0"},

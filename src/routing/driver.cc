@@ -102,6 +102,8 @@ member::Ended Driver::track(Session& session, const Request& request, uint64_t b
   const std::optional<AskedAt> counted = request.counted;
   const size_t cost = shared_.backpressure().open_request(request.command);
   if (counted && counted->is_write) begin_writes(session, 1);
+  if (!request.command.is_read && (!counted || request.command.write < Level::quorum))
+    note_unconfirmed_write(session);
   return [this, id = session.id(), counted, cost, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
     shared_.backpressure().close_request(cost);
@@ -125,6 +127,10 @@ uint64_t Driver::elapsed_ns(uint64_t began_ns) {
 void Driver::begin_writes(Session& session, uint32_t writes) {
   session.open_writes += writes;
   open_writes_ += writes;
+  if (writes == 0) return;
+  auto& acknowledged = session.acknowledged_writes;
+  acknowledged.has_written = true;
+  if (acknowledged.map == LogIndex{0}) acknowledged.map = runtime_.cluster()->map().version;
 }
 
 void Driver::end_all(SessionId id, const SegmentJournal& journal, uint64_t began_ns) {
@@ -160,6 +166,8 @@ void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {
     return;
   }
   session->open_writes -= writes;
+  if (is_write && outcome != Outcome::done && !QUORIS_PLANTED("wait: an uncertain write counts"))
+    note_unconfirmed_write(*session);
   if (!session->drops_output()) return;
   connections_.clients().note_closed(*session);
   if (outcome == Outcome::done) return;

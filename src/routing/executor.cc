@@ -478,6 +478,11 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     reply = incoming_.reply_to(request);
     return;
   }
+  if (request.kind() == RemoteRequestKind::acknowledgements) {
+    if (exec_.sequenced() == nullptr)
+      reply = encode_fields(runtime_.replication()->held_acknowledgements(partition));
+    return;
+  }
   if (request.kind() == RemoteRequestKind::in_sync) {
     if (runtime_.replication()->are_all_replicas_available(partition)) reply = kInSyncReply;
     return;

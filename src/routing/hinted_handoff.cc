@@ -11,6 +11,7 @@
 #include "command/errors.h"
 #include "routing/driver.h"
 #include "routing/merging.h"
+#include "routing/unconfirmed_writes.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
@@ -77,8 +78,9 @@ bool HintedHandoff::prepare(const Session& session, const command::Command& comm
 
 void HintedHandoff::run(Session& session, const command::Command& command, Arguments arguments,
                         resp::ReplyWriter& reply) {
-  return command.may_change_data() ? write(session, command, arguments, reply)
-                                   : read(session, command, arguments, reply);
+  if (!command.may_change_data()) return read(session, command, arguments, reply);
+  note_unconfirmed_write(session);
+  write(session, command, arguments, reply);
 }
 
 PartitionIndex HintedHandoff::partition_of(std::string_view key) const {

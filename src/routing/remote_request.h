@@ -74,6 +74,7 @@ enum class RemoteRequestKind : uint8_t {
   // Only as a batched read (read_runs.h). The content is the keys, and then either 0 and each key's
   // command name and further arguments, or the ReadStamp to validate.
   read_run = 29,
+  acknowledgements = 30,  // no content; the reply is a member::HeldAcknowledgements
 };
 
 // Says where and when one part of a snapshot read has run.

@@ -143,6 +143,10 @@ uint64_t SharedData::synced() const {
   return is_wanted ? raw(log->synced()) : std::numeric_limits<uint64_t>::max();
 }
 
+bool SharedData::is_acknowledged_fsynced() const {
+  return storage_.durability().is_acknowledged_synced();
+}
+
 bool SharedData::has_log() const { return runtime_.values().appendonly; }
 
 uint64_t SharedData::room() const {

@@ -122,6 +122,7 @@ class SharedData final : private member::Journal {
   [[nodiscard]] uint64_t acknowledged() const override;
   [[nodiscard]] uint64_t synced() const override;
   void request_sync() override;
+  [[nodiscard]] bool is_acknowledged_fsynced() const override;
   [[nodiscard]] bool has_log() const override;
   [[nodiscard]] uint64_t room() const override;
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "routing/remote_request.h"
@@ -30,6 +31,11 @@ void remember_write(Session& session, PartitionIndex partition, const member::Po
 
 }  // namespace
 
+void note_unconfirmed_write(Session& session) {
+  if (!QUORIS_PLANTED("wait: a write at ONE counts"))
+    session.acknowledged_writes.needs_probe = true;
+}
+
 void record_write_position(Clients& clients, const Session& session, member::Command& command,
                            member::Ended& ended) {
   if (command.is_read || command.write != Level::one) [[likely]]
@@ -49,6 +55,7 @@ void record_local_write(Runtime& runtime, Session& session, PartitionIndex parti
                         const member::LocalRun& run) {
   if (run.is_read || run.write != Level::one) [[likely]]
     return;
+  note_unconfirmed_write(session);
   const member::Position position = runtime.replication()->position(partition);
   if (position.count != run.before && !session.policy.ignores_replies) {
     remember_write(session, partition, position);

@@ -15,6 +15,9 @@ namespace quoris::server {
 class Clients;
 class Runtime;
 
+// Makes the session's next WAIT probe, because a quorum may lack this write.
+void note_unconfirmed_write(Session& session);
+
 // If the command is a write at ONE, asks for its position, and makes `ended` record it.
 void record_write_position(Clients& clients, const Session& session, member::Command& command,
                            member::Ended& ended);

@@ -4,13 +4,19 @@
 #include <array>
 #include <utility>
 
+#include "base/field_codec.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/member/member.h"
+#include "cluster/member/replication.h"
+#include "cluster/topology/features.h"
 #include "routing/merging.h"
 #include "routing/node_queries.h"
 #include "routing/remote_request.h"
 #include "routing/unconfirmed_writes.h"
 #include "server/connection/session.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -36,44 +42,71 @@ bool close_if_leaving(const PlanContext& context) {
   return true;
 }
 
+// Returns how many replicas besides the primary have a change that has met the level. A level says
+// nothing about fsyncs.
+int64_t replicas_at(Level level, const topology::ClusterMap& map, const ReplicaWait& wait) {
+  if (wait.needs_fsync) return 0;
+  size_t replicas = topology::kReplicationFactorMax;
+  for (const topology::Partition& partition : map.partitions) {
+    replicas = std::min(replicas, partition.replicas.size());
+  }
+  return static_cast<int64_t>(level == Level::all ? replicas : replicas / 2 + 1) - 1;
+}
+
+AckCount count_held(const member::HeldAcknowledgements& held, const ReplicaWait& wait) {
+  return {.primaries = held.is_primary_fsynced ? 1 : 0,
+          .replicas = wait.needs_fsync ? held.fsynced_replicas : held.replicas};
+}
+
+// Returns the counts of the partition that has the fewest. `answers` are HeldAcknowledgements.
+AckCount fewest_held(Responses answers, const ReplicaWait& wait) {
+  std::optional<AckCount> fewest;
+  for (const Response& answer : answers) {
+    const auto held = decode_fields<member::HeldAcknowledgements>(answer.reply);
+    const AckCount one = count_held(held.value_or(member::HeldAcknowledgements()), wait);
+    fewest = {.primaries = std::min(one.primaries, fewest.value_or(one).primaries),
+              .replicas = std::min(one.replicas, fewest.value_or(one).replicas)};
+  }
+  return fewest.value_or(AckCount());
+}
+
 class ReplicaWaitPlan final : public Plan {
  public:
-  explicit ReplicaWaitPlan(const ReplicaWait& wait) : wait_(wait) {}
+  ReplicaWaitPlan(Runtime& runtime, const ReplicaWait& wait) : runtime_(runtime), wait_(wait) {}
 
   Step start(const PlanContext& context) override {
-    partition_count_ = context.partition_count();
-    tally_.reset();
-    probed_ = context.scope();
-    return probe_each(probed_, level_,
-                      encode_command(context.client, std::array<std::string_view, 1>{"DBSIZE"}));
+    if (!take_acknowledged_writes(context)) return probe(context);
+    note_scope(context);
+    known_.replicas = replicas_at(Level::quorum, context.map, wait_);
+    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
+    if (leads_only_partition()) return go_beyond_quorum(context, {});
+    if (!runtime_.replication()->supports(topology::Feature::held_acknowledgements))
+      return probe(context);
+    asks_primaries_ = true;
+    return probe_each(
+        probed_, Level::strong,
+        RemoteRequestWriter(RemoteRequestKind::acknowledgements, context.client).take());
   }
 
   Step next(const PlanContext& context, Responses responses) override {
     const bool was_paused = std::exchange(is_paused_, false);
     const bool were_checks = std::exchange(checks_writes_, false);
+    const bool were_asked = std::exchange(asks_primaries_, false);
     const bool has_failed = !tally_ && error_of(responses, false);
     if ((was_paused || has_failed) && close_if_leaving(context))
       return step::Reply{timeout_reply()};
-    if (partition_count_ != context.partition_count()) return start(context);
+    if (partition_count_ != context.partition_count()) return probe(context);
     if (tally_) return was_paused ? ask_fsync() : count(*tally_, responses);
     if (was_paused) return pause(kHangUpCheckUs);
-    if (has_failed) return start(context);
+    if (has_failed) return probe(context);
+    if (were_asked) return go_beyond_quorum(context, responses);
     if (std::optional<Step> check = check_writes(context, were_checks ? responses : Responses())) {
       return *std::move(check);
     }
-    if (wait_.needs_fsync) {
-      tally_.emplace(context.map, probed_);
-      return ask_fsync();
-    }
-    size_t replicas = topology::kReplicationFactorMax;
-    for (const topology::Partition& partition : context.map.partitions) {
-      replicas = std::min(replicas, partition.replicas.size());
-    }
-    known_.replicas = static_cast<int64_t>(level_ == Level::all ? replicas : replicas / 2 + 1) - 1;
+    known_.replicas = replicas_at(level_, context.map, wait_);
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
     // If ALL was not enough, WAIT asks for more replicas than exist, so wait for its timeout.
-    if (std::exchange(level_, Level::all) == Level::all) return pause(kHangUpCheckUs);
-    return start(context);
+    return level_ == Level::all ? pause(kHangUpCheckUs) : go_beyond_quorum(context, {});
   }
 
   [[nodiscard]] std::string timeout_reply() const override {
@@ -93,6 +126,54 @@ class ReplicaWaitPlan final : public Plan {
   static constexpr const char* kWriteLost =
       "-UNCERTAIN a failover may have lost an earlier write of this connection at level ONE\r\n";
 
+  // Returns true if the connection has written since its last wait, and a quorum has acknowledged
+  // all its writes in the current epochs. A new epoch comes with a new map.
+  bool take_acknowledged_writes(const PlanContext& context) {
+    Session* const session = context.client.session();
+    if (session == nullptr) return false;
+    auto& writes = session->acknowledged_writes;
+    return std::exchange(writes.has_written, false) && !writes.needs_probe &&
+           session->open_writes == 0 && !runtime_.replication()->is_cut_off() &&
+           (writes.map == context.map.version || QUORIS_PLANTED("wait: an earlier epoch counts"));
+  }
+
+  [[nodiscard]] bool leads_only_partition() const {
+    return partition_count_ == 1 && runtime_.replication()->is_led_here(PartitionIndex{0}) &&
+           runtime_.cluster()->has_lease();
+  }
+
+  void note_scope(const PlanContext& context) {
+    partition_count_ = context.partition_count();
+    probed_ = context.scope();
+    probed_map_ = context.map.version;
+  }
+
+  Step probe(const PlanContext& context) {
+    note_scope(context);
+    tally_.reset();
+    return probe_each(probed_, level_,
+                      encode_command(context.client, std::array<std::string_view, 1>{"DBSIZE"}));
+  }
+
+  // `answers` are those to RemoteRequestKind::acknowledgements, if the primaries were asked.
+  // REQUIRES: a quorum has the connection's writes.
+  Step go_beyond_quorum(const PlanContext& context, Responses answers) {
+    const AckCount held =
+        leads_only_partition()
+            ? count_held(runtime_.replication()->held_acknowledgements(PartitionIndex{0}), wait_)
+            : fewest_held(answers, wait_);
+    if (wait_.is_met_by(held)) {
+      known_ = held;
+      return step::Reply{timeout_reply()};
+    }
+    if (wait_.needs_fsync) {
+      tally_.emplace(context.map, probed_);
+      return ask_fsync();
+    }
+    level_ = Level::all;
+    return probe(context);
+  }
+
   Step pause(uint64_t us) {
     is_paused_ = true;
     return step::Pause{us};
@@ -109,6 +190,7 @@ class ReplicaWaitPlan final : public Plan {
       if (checks_writes_) return step::Send{std::move(probes)};
     }
     session.unconfirmed_writes.reset();
+    session.acknowledged_writes = {.map = probed_map_};
     const auto is_kept = [](const Response& answer) { return answer.reply == kInSyncReply; };
     if (std::ranges::all_of(answers, is_kept)) return std::nullopt;
     return step::Reply{kWriteLost};
@@ -127,15 +209,18 @@ class ReplicaWaitPlan final : public Plan {
     return pause(member::timing().fsync_poll_interval_us << doublings);
   }
 
+  Runtime& runtime_;
   ReplicaWait wait_;
   Level level_ = Level::quorum;
   uint32_t partition_count_ = 0;  // when the probes were sent; the split raises it
   std::vector<PartitionIndex> probed_;
+  LogIndex probed_map_{0};
   AckCount known_;
   std::optional<FsyncTally> tally_;  // set once WAITAOF has its quorum
   unsigned doublings_ = 0;
   bool is_paused_ = false;
-  bool checks_writes_ = false;  // the open requests are those of check_writes()
+  bool asks_primaries_ = false;  // the open requests ask for the held acknowledgements
+  bool checks_writes_ = false;   // the open requests are those of check_writes()
 };
 
 // The plan of WAITCONVERGED. It probes all partitions. If some are out of sync, it polls one of
@@ -189,8 +274,8 @@ void ReplicaWait::write_reply(resp::ReplyWriter& reply, const AckCount& count) c
   reply.integer(count.replicas);
 }
 
-std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait) {
-  return std::make_unique<ReplicaWaitPlan>(wait);
+std::unique_ptr<Plan> plan_replica_wait(Runtime& runtime, const ReplicaWait& wait) {
+  return std::make_unique<ReplicaWaitPlan>(runtime, wait);
 }
 
 std::unique_ptr<Plan> plan_convergence() { return std::make_unique<ConvergencePlan>(); }

@@ -1,4 +1,4 @@
-// The plans of commands that wait for replicas: WAIT, WAITAOF and WAITCONVERGED. Pure.
+// The plans of commands that wait for replicas: WAIT, WAITAOF and WAITCONVERGED.
 //
 // They probe the primaries. A probe is a read, so it is answered once the replicas that its level
 // requires have every earlier change.
@@ -26,8 +26,10 @@ struct ReplicaWait {
   void write_reply(resp::ReplyWriter& reply, const AckCount& count) const;
 };
 
-// WAIT probes at QUORUM, then at ALL. WAITAOF probes at QUORUM, then asks the nodes for an fsync.
-[[nodiscard]] std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait);
+// Both commands probe at QUORUM, unless the replies to the connection's writes say as much. If the
+// acknowledgements that the primaries hold are too few, WAIT then probes at ALL, and WAITAOF asks
+// the nodes for an fsync. docs/internals/requests.md, "WAIT".
+[[nodiscard]] std::unique_ptr<Plan> plan_replica_wait(Runtime& runtime, const ReplicaWait& wait);
 
 // WAITCONVERGED replies 1 once all replicas are in sync and have what their primaries had when the
 // command arrived, 0 at the timeout, and an error if a primary is too old to tell.

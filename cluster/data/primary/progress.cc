@@ -52,6 +52,11 @@ void Progress::on_acknowledged(NodeNumber from, uint64_t count) {
   ReplicaProgress& progress = at(from);
   if (count >= progress.acknowledged) progress.awaited_since_us = kThisTurnUs;
   progress.acknowledged = std::max(progress.acknowledged, count + 1);
+  const bool is_fsynced = from == context_.self()
+                              ? context_.parts().journal.is_acknowledged_fsynced()
+                              : context_.peers().at(from).heard_fsynced;
+  if (is_fsynced || QUORIS_PLANTED("wait: every acknowledgement states an fsync"))
+    progress.fsynced = std::max(progress.fsynced, count + 1);
   progress.known = count + 1;
   progress.is_in_sync = true;
   if (progress.acknowledged > on_quorum_) count_quorum();
@@ -100,6 +105,20 @@ bool Progress::is_on_all(uint64_t count) const {
   const auto has_it = [&](NodeNumber node) { return has_acknowledged(node, count); };
   return std::ranges::all_of(entry_.replicas, has_it) &&
          (!newcomers_count_ || std::ranges::all_of(entry_.future, has_it));
+}
+
+member::HeldAcknowledgements Progress::acknowledgements_of(uint64_t count) const {
+  member::HeldAcknowledgements held;
+  for (const ReplicaProgress& one : replicas_) {
+    if (one.node == context_.self()) {
+      held.is_primary_fsynced =
+          one.fsynced > count || QUORIS_PLANTED("wait: a quorum stands for the primary's fsync");
+    } else if (one.is_present && one.is_in_sync && context_.peers().is_linked(one.node)) {
+      held.replicas += one.acknowledged > count ? 1 : 0;
+      held.fsynced_replicas += one.fsynced > count ? 1 : 0;
+    }
+  }
+  return held;
 }
 
 bool Progress::confirm(uint64_t round) const {

@@ -76,6 +76,8 @@ class Progress {
   [[nodiscard]] uint64_t committed() const { return on_quorum_ > 0 ? on_quorum_ - 1 : 0; }
 
   [[nodiscard]] bool is_on_all(uint64_t count) const;
+  // Counts the present replicas that have the change, and are in sync and reachable.
+  [[nodiscard]] member::HeldAcknowledgements acknowledgements_of(uint64_t count) const;
 
   // Returns true if a quorum has confirmed in this round of checks that the epoch is current.
   [[nodiscard]] bool is_confirmed(uint64_t round) const {
@@ -120,6 +122,7 @@ class Progress {
     bool is_future = false;   // one of the future replicas of a move
     bool is_in_sync = false;
     uint64_t acknowledged = 0;      // the change count acknowledged in this epoch
+    uint64_t fsynced = 0;           // the same, by an acknowledgement that states an fsync
     uint64_t known = 0;             // the change count last reported, in any epoch
     uint64_t awaited_since_us = 0;  // when the wait for the next acknowledgement began
   };

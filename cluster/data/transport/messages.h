@@ -108,6 +108,13 @@ struct Acknowledgements {
   static constexpr FieldList<&Acknowledgements::all> kFields{};
 };
 
+// Says whether the sender's acknowledgements from now on state an fsync. At first they don't.
+struct FsyncNotice {
+  bool is_fsynced = false;
+
+  static constexpr FieldList<&FsyncNotice::is_fsynced> kFields{};
+};
+
 // The changes that a quorum has, from their primary.
 struct CommitPositions {
   std::vector<Acknowledged> all;
@@ -735,7 +742,7 @@ using Item = std::variant<
     DescentStart, TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
     ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
     Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery, TransferNotice,
-    ResyncSize, CommitPositions, ScrubPass, ReadVoteOfCopy, IndependentRead>;
+    ResyncSize, CommitPositions, ScrubPass, ReadVoteOfCopy, IndependentRead, FsyncNotice>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

@@ -75,7 +75,7 @@ bool Peers::note_boot(NodeNumber node, BootNumber boot) {
   peer.received_attachments = {};
   peer.held.clear();
   peer.told_newest = 0;
-  peer.is_heard = false;
+  peer.is_heard = peer.heard_fsynced = peer.told_fsynced = false;
   return true;
 }
 

@@ -34,12 +34,14 @@ class Peers {
     AttachmentDictionary received_attachments;
     BootNumber boot{0};
     bool is_up = false;
-    bool is_heard = false;      // a frame from the peer's current process has arrived
-    uint8_t delay_ticks = 0;    // kLateFramesPoint holds its frames for this long
-    bool is_malformed = false;  // the peer has sent a malformed frame
-    uint8_t stalled_ticks = 0;  // kStalledSendPoint sends it nothing for this long
-    uint64_t told_newest = 0;   // the newest write version sent to the peer
-    uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding
+    bool is_heard = false;       // a frame from the peer's current process has arrived
+    bool heard_fsynced = false;  // the last FsyncNotice from the peer
+    bool told_fsynced = false;   // the last one sent to it
+    uint8_t delay_ticks = 0;     // kLateFramesPoint holds its frames for this long
+    bool is_malformed = false;   // the peer has sent a malformed frame
+    uint8_t stalled_ticks = 0;   // kStalledSendPoint sends it nothing for this long
+    uint64_t told_newest = 0;    // the newest write version sent to the peer
+    uint64_t alive_us = 0;       // when the peer was last heard, or was up with nothing outstanding
     std::deque<Frame> held;
     size_t received_bytes = 0;          // bytes received from the peer in this turn
     size_t resync_bytes = 0;            // the part of those that are values of resyncs

@@ -19,6 +19,9 @@ class Journal {
   [[nodiscard]] virtual uint64_t synced() const = 0;
   virtual void request_sync() = 0;
 
+  // Returns true if a power cut would lose nothing up to acknowledged().
+  [[nodiscard]] virtual bool is_acknowledged_fsynced() const { return false; }
+
   // Returns false with `appendonly no`.
   [[nodiscard]] virtual bool has_log() const { return true; }
 

@@ -21,6 +21,18 @@ struct Position {
   static constexpr FieldList<&Position::synced, &Position::count> kFields{};
 };
 
+// The replicas that have acknowledged a change to their primary in its current epoch.
+struct HeldAcknowledgements {
+  uint32_t replicas = 0;  // besides the primary
+  uint32_t fsynced_replicas = 0;
+  bool is_primary_fsynced = false;
+
+  static constexpr FieldList<&HeldAcknowledgements::replicas,
+                             &HeldAcknowledgements::fsynced_replicas,
+                             &HeldAcknowledgements::is_primary_fsynced>
+      kFields{};
+};
+
 // Counters since startup.
 struct ReplicationStats {
   uint64_t losses = 0;        // takeovers that may have lost acknowledged writes

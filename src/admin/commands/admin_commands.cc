@@ -120,7 +120,8 @@ void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
     return request.write_reply(context.reply(), known);
   }
   if (shared == nullptr) return wait_on_single_node(context, request);
-  shared->router().driver().run(context.session(), plan_replica_wait(request), request.timeout_ms);
+  shared->router().driver().run(
+      context.session(), plan_replica_wait(context.node().runtime, request), request.timeout_ms);
 }
 
 }  // namespace

@@ -232,6 +232,13 @@ class Session final : public StreamHandler, public Caller {
   using WritePositions = std::map<std::pair<PartitionIndex, Epoch>, uint64_t>;
   std::unique_ptr<WritePositions> unconfirmed_writes;
 
+  // In a cluster: what WAIT can conclude from the replies to its writes, once none is open.
+  struct {
+    LogIndex map{0};           // a quorum has acknowledged all of them since this map version
+    bool has_written = false;  // since the last WAIT
+    bool needs_probe = false;  // a write was below QUORUM, or has failed
+  } acknowledged_writes;
+
   // Limits of rates have counted its next command already, which had to wait since.
   bool has_counted_next = false;
 

@@ -558,6 +558,10 @@ bool Durability::is_synced() const {
          log_->synced() >= log_->appended();
 }
 
+bool Durability::is_acknowledged_synced() const {
+  return is_log_complete() && log_->synced() >= log_->acknowledged();
+}
+
 void Durability::sync(std::function<void(bool)> done) {
   sync_waiters_.push_back({.done = std::move(done)});
   serve_sync_waiters();

@@ -182,6 +182,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // --- WAITAOF ----------------------------------------------------------------------------------
   // A power cut would lose no change that was made so far.
   [[nodiscard]] bool is_synced() const;
+  // A power cut would lose no change up to acknowledged().
+  [[nodiscard]] bool is_acknowledged_synced() const;
 
   // Requests an fsync under every policy. `done` is called from a timer: with true once the changes
   // made so far are durable, with false if `appendonly` is off or the log fails.
