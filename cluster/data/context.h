@@ -100,7 +100,7 @@ class Context {
     return level >= Level::quorum && (level != Level::strong || !has_lease(now_us()));
   }
 
-  // Discards the cached lease expiry time. Caching is safe: only a newer map shortens a lease.
+  // Discards the cached lease expiry time. Within a turn, only a newer map shortens a lease.
   void refresh_lease() { lease_until_us_.reset(); }
 
   void set_buffer_limit(size_t bytes);

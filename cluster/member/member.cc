@@ -101,6 +101,8 @@ bool Member::has_lease() const { return control_->leases().left_us() > 0; }
 
 uint64_t Member::lease_until_us() const { return control_->leases().until_us(); }
 
+uint64_t Member::read_lease_until_us() const { return control_->leases().reads_until_us(); }
+
 uint64_t Member::lease_max_us() const { return control_->leases().max_us(); }
 
 std::optional<int64_t> Member::time_us() const { return control_->timekeeper().cluster_time_us(); }

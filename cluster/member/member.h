@@ -130,6 +130,8 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool has_lease() const;
   // Returns the expiry time of this node's lease, or 0 if it has none.
   [[nodiscard]] uint64_t lease_until_us() const;
+  // Returns the time until which reads at STRONG may rely on it, or 0. Reads the clocks.
+  [[nodiscard]] uint64_t read_lease_until_us() const;
   // Returns the longest time that any member's lease can last, by this node's clock.
   [[nodiscard]] uint64_t lease_max_us() const;
   // Returns the current cluster time in microseconds since 1970, or nothing if it is not known yet.

@@ -153,7 +153,8 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
           .now_us = [this] { return parts_.env.clock.monotonic_ns() / kNsPerUs; },
           .now_ms = [this] { return data_time_ms(parts_.member.time_us()); },
           .cpu_ns = [this] { return parts_.env.clock.thread_cpu_ns(); },
-          .lease_until_us = [this] { return lease_until_us(); },
+          .lease_until_us =
+              [this] { return lease_until_us() == 0 ? 0 : parts_.member.read_lease_until_us(); },
           .report_move =
               [this](PartitionIndex partition, Epoch epoch) {
                 parts_.member.report_move(partition, epoch, can_move_later(partition));

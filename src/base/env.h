@@ -26,6 +26,9 @@ class Clock {
   // Monotonic, nanoseconds since an arbitrary start; counts the time the machine was suspended.
   [[nodiscard]] virtual uint64_t monotonic_ns() = 0;
 
+  // Like monotonic_ns(), from another start. NTP doesn't slew it, but it stops during a suspend.
+  [[nodiscard]] virtual uint64_t unslewed_ns() { return monotonic_ns(); }
+
   // CPU time used by this thread in nanoseconds: what a turn of the loop cost us, however busy
   // the machine was. The simulator answers with monotonic_ns().
   [[nodiscard]] virtual uint64_t thread_cpu_ns() = 0;

@@ -28,6 +28,8 @@ int64_t UvClock::wall_us() {
 
 uint64_t UvClock::monotonic_ns() { return to_ns(read_clock(CLOCK_BOOTTIME)); }
 
+uint64_t UvClock::unslewed_ns() { return to_ns(read_clock(CLOCK_MONOTONIC_RAW)); }
+
 uint64_t UvClock::thread_cpu_ns() { return to_ns(read_clock(CLOCK_THREAD_CPUTIME_ID)); }
 
 }  // namespace quoris::net

@@ -13,6 +13,7 @@ class UvClock final : public Clock {
  public:
   [[nodiscard]] int64_t wall_us() override;
   [[nodiscard]] uint64_t monotonic_ns() override;
+  [[nodiscard]] uint64_t unslewed_ns() override;
   [[nodiscard]] uint64_t thread_cpu_ns() override;
 };
 

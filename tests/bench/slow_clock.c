@@ -50,7 +50,8 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
   if (status != 0 || !is_slow()) return status;
   int64_t origin = INT64_MAX;
   if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) origin = control->realtime_ns;
-  if (clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_BOOTTIME)
+  if (clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_BOOTTIME ||
+      clock == CLOCK_MONOTONIC_RAW)
     origin = control->monotonic_ns;
   if (to_ns(*time) > origin) *time = from_ns(origin + (to_ns(*time) - origin) / control->factor);
   return 0;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "base/units.h"
 
 namespace quoris::control {
 
@@ -34,6 +35,26 @@ uint64_t LeaseKeeper::left_us() const {
   return until - std::min(until, context_.now_us());
 }
 
+uint64_t LeaseKeeper::unslewed_us() const { return context_.env.clock.unslewed_ns() / kNsPerUs; }
+
+// The margin is a third of a whole lease, however little of it the leader has passed on. It covers
+// a fifth of error in each clock, including those of the leader and the voters. Linux lets NTP
+// change the tick by a tenth.
+uint64_t LeaseKeeper::reads_until_us() const {
+  const uint64_t until = until_us();
+  if (until == 0) return 0;
+  const uint64_t now = context_.now_us();
+  uint64_t left = until - std::min(until, now);
+  if (!QUORIS_PLANTED("lease: reads trust a slewed clock")) {
+    const uint64_t unslewed_until = lease_.unslewed_until_us();
+    left = std::min(left, unslewed_until - std::min(unslewed_until, unslewed_us()));
+  }
+  const uint64_t margin = QUORIS_PLANTED("lease: reads use the whole lease")
+                              ? 0
+                              : context_.options.raft.election_timeout_us / 3;
+  return left > margin ? now + left - margin : 0;
+}
+
 uint64_t LeaseKeeper::max_us() const {
   const raft::Options& options = context_.options.raft;
   return raft::lengthened(options.election_timeout_us, options.drift_permille);
@@ -46,14 +67,19 @@ void LeaseKeeper::renew(const raft::Raft& raft, bool awaits_token) {
   if (!may_hold_lease() || context_.phase != Phase::member || !time_.is_known()) return;
   if (awaits_token && !first_map() && !QUORIS_PLANTED("restore: a lease precedes the token"))
     return;
-  if (raft.is_leader()) {
-    const uint64_t until = raft.lease_until_us();
-    if (may_grant(raft) && until > now) lease_.take(raft.term(), until, required_map(raft));
-    return;
-  }
+  if (raft.is_leader()) return take_own(raft);
   const NodeNumber leader = raft.leader();
   if (leader == raft::kNobody || leader == context_.self.number) return;
-  peers_.send(leader, LeaseRequest{.sequence = lease_.ask(now), .boot = context_.self.file.boot});
+  const uint64_t sequence = lease_.ask(now, unslewed_us() - now);
+  peers_.send(leader, LeaseRequest{.sequence = sequence, .boot = context_.self.file.boot});
+}
+
+void LeaseKeeper::take_own(const raft::Raft& raft) {
+  const uint64_t unslewed = unslewed_us();
+  const uint64_t now = context_.now_us();
+  const uint64_t until = raft.lease_until_us();
+  if (may_grant(raft) && until > now)
+    lease_.take(raft.term(), until, required_map(raft), unslewed - now);
 }
 
 void LeaseKeeper::on_grant(const bus::Sender& from, const LeaseGrant& grant,
@@ -94,6 +120,8 @@ void LeaseKeeper::on_request(const bus::Sender& from, const LeaseRequest& reques
 }
 
 void LeaseKeeper::answer_request(NodeNumber node, const raft::Raft& raft) {
+  // The leader renews with each heartbeat too, or the part for reads would lapse on slow links.
+  if (until_us() > context_.now_us()) take_own(raft);
   if (!grants_.has_request(node) || !may_grant(raft)) return;
   const LeaseRequest request = grants_.take_request(node);
   LeaseGrant grant{

@@ -22,6 +22,9 @@ class LeaseKeeper {
   [[nodiscard]] uint64_t until_us() const;
   // Returns the time left on that lease. Reads the clock.
   [[nodiscard]] uint64_t left_us() const;
+  // Returns the time until which reads may rely on that lease, or 0. Reads both clocks, so the
+  // result must not be kept for longer than a turn.
+  [[nodiscard]] uint64_t reads_until_us() const;
   // Returns the longest time that any member's lease can last, by this node's clock.
   [[nodiscard]] uint64_t max_us() const;
 
@@ -48,6 +51,8 @@ class LeaseKeeper {
 
  private:
   [[nodiscard]] bool may_hold_lease() const;
+  [[nodiscard]] uint64_t unslewed_us() const;
+  void take_own(const raft::Raft& raft);
   [[nodiscard]] bool may_grant(const raft::Raft& raft) const;
   [[nodiscard]] LogIndex required_map(const raft::Raft& raft) const;
 

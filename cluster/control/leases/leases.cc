@@ -7,8 +7,8 @@
 
 namespace quoris::control {
 
-uint64_t LeaseHolder::ask(uint64_t now_us) {
-  asked_.emplace(++last_sequence_, now_us);
+uint64_t LeaseHolder::ask(uint64_t now_us, uint64_t unslewed_lead_us) {
+  asked_.emplace(++last_sequence_, Asked{.at_us = now_us, .unslewed_lead_us = unslewed_lead_us});
   if (asked_.size() > kAskedMax) asked_.erase(asked_.begin());
   return last_sequence_;
 }
@@ -16,21 +16,20 @@ uint64_t LeaseHolder::ask(uint64_t now_us) {
 void LeaseHolder::on_grant(const LeaseGrant& grant, uint64_t drift_permille) {
   const auto asked = asked_.find(grant.sequence);
   if (asked == asked_.end() || grant.term < term_) return;
-  const uint64_t until_us = asked->second + shortened(grant.duration_us, drift_permille);
+  const Asked request = asked->second;
   asked_.erase(asked_.begin(), std::next(asked));
   if (grant.duration_us == 0) return;
   // A new leader's grant may follow the old leader's, which has expired or remains valid.
-  term_ = grant.term;
-  if (until_us <= until_us_) return;
-  until_us_ = until_us;
-  needs_ = grant.map_version;
-  if (!first_map_) first_map_ = needs_;
+  take(grant.term, request.at_us + shortened(grant.duration_us, drift_permille), grant.map_version,
+       request.unslewed_lead_us);
 }
 
-void LeaseHolder::take(Term term, uint64_t until_us, LogIndex map_version) {
+void LeaseHolder::take(Term term, uint64_t until_us, LogIndex map_version,
+                       uint64_t unslewed_lead_us) {
   term_ = std::max(term_, term);
   if (until_us <= until_us_) return;
   until_us_ = until_us;
+  unslewed_lead_us_ = unslewed_lead_us;
   needs_ = map_version;
   if (!first_map_) first_map_ = needs_;
 }

@@ -28,17 +28,21 @@ class LeaseHolder {
   // Each boot has its own sequence numbers, so a grant to an earlier process is ignored.
   void begin_boot(BootNumber boot) { last_sequence_ = raw(boot) << 32U; }
 
-  // Records a request, and returns its sequence number.
-  [[nodiscard]] uint64_t ask(uint64_t now_us);
+  // Records a request, and returns its sequence number. `unslewed_lead_us` is the unslewed clock
+  // minus the monotonic one, modulo 2^64.
+  [[nodiscard]] uint64_t ask(uint64_t now_us, uint64_t unslewed_lead_us = 0);
 
   // Ignores a grant that answers no recent request, or has an older term than an earlier grant.
   void on_grant(const LeaseGrant& grant, uint64_t drift_permille);
 
   // Takes the lease that the leader grants to itself.
-  void take(Term term, uint64_t until_us, LogIndex map_version);
+  void take(Term term, uint64_t until_us, LogIndex map_version, uint64_t unslewed_lead_us = 0);
 
   // Returns the expiry time, or 0 if there is no lease or it needs a newer map than `applied`.
   [[nodiscard]] uint64_t until_us(LogIndex applied) const;
+
+  // Returns the expiry time by the unslewed clock. REQUIRES: until_us() is not 0.
+  [[nodiscard]] uint64_t unslewed_until_us() const { return until_us_ + unslewed_lead_us_; }
 
   // Returns the map version that came with this process's first lease.
   [[nodiscard]] std::optional<LogIndex> first_map() const { return first_map_; }
@@ -46,10 +50,16 @@ class LeaseHolder {
  private:
   static constexpr size_t kAskedMax = 32;
 
-  std::map<uint64_t, uint64_t> asked_;  // sequence -> when
+  struct Asked {
+    uint64_t at_us = 0;
+    uint64_t unslewed_lead_us = 0;
+  };
+
+  std::map<uint64_t, Asked> asked_;  // by sequence
   uint64_t last_sequence_ = 0;
   Term term_{0};
   uint64_t until_us_ = 0;
+  uint64_t unslewed_lead_us_ = 0;  // when the lease began
   LogIndex needs_{0};
   std::optional<LogIndex> first_map_;
 };

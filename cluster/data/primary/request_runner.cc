@@ -199,6 +199,9 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
   } else if (condition.is_read || context_.executor().has_only_read()) {
     // A write that only read must meet both levels: it reports data, and counts as a write.
     condition.level = stricter(run.read, run.write);
+    // Locks are built from conditional writes, so these never rely on the lease.
+    if (condition.level == Level::strong && !QUORIS_PLANTED("lease: a failed write relies on it"))
+      condition.level = Level::quorum;
   } else {
     condition.level = run.write;
   }

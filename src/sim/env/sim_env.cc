@@ -31,9 +31,25 @@ int64_t SimClock::wall_error_us() { return wall_us() - kStartUs - static_cast<in
 
 void SimClock::set_drift_ppm(int64_t ppm) {
   QUORIS_ASSERT(ppm >= -kDriftPpmMax && ppm <= kDriftPpmMax);
+  set_rate(ppm, false);
+}
+
+void SimClock::set_slew_ppm(int64_t ppm) {
+  QUORIS_ASSERT(ppm > -kMillion);
+  set_rate(ppm, true);
+}
+
+void SimClock::set_rate(int64_t ppm, bool is_slew) {
+  anchor_unslewed_ns_ = unslewed_ns();
   anchor_local_ns_ = local_ns();
   anchor_true_us_ = now_us();
   drift_ppm_ = ppm;
+  is_slewed_ = is_slew;
+}
+
+uint64_t SimClock::unslewed_ns() {
+  return anchor_unslewed_ns_ +
+         (is_slewed_ ? (now_us() - anchor_true_us_) * kNsPerUs : local_ns() - anchor_local_ns_);
 }
 
 uint64_t SimClock::to_true_us(uint64_t delay_us) const {

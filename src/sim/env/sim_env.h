@@ -41,6 +41,8 @@ class SimClock final : public Clock {
     return local_ns();
   }
 
+  [[nodiscard]] uint64_t unslewed_ns() override;
+
   [[nodiscard]] uint64_t thread_cpu_ns() override { return local_ns(); }
 
   // True microseconds since the simulation began, as far as this process has come.
@@ -65,9 +67,12 @@ class SimClock final : public Clock {
   // Moves the wall clock, as who sets the time does.
   void jump_wall_us(int64_t by_us) { wall_offset_us_ += by_us; }
 
-  // From now on it gains so many microseconds in a true second; both clocks do.
+  // From now on it gains so many microseconds in a true second; all clocks do.
   // REQUIRES: within +-kDriftPpmMax.
   void set_drift_ppm(int64_t ppm);
+  // Like set_drift_ppm(), which it replaces, but unslewed_ns() runs true, as under NTP.
+  // REQUIRES: ppm > -1,000,000.
+  void set_slew_ppm(int64_t ppm);
 
   // How far the wall clock is off.
   [[nodiscard]] int64_t wall_error_us();
@@ -77,6 +82,7 @@ class SimClock final : public Clock {
 
  private:
   [[nodiscard]] uint64_t local_ns() const;
+  void set_rate(int64_t ppm, bool is_slew);
 
   EventQueue& queue_;
   uint64_t busy_until_us_ = 0;
@@ -84,8 +90,10 @@ class SimClock final : public Clock {
   int64_t wall_offset_us_ = 0;
   // Since the drift last changed: what it showed then, and when.
   uint64_t anchor_local_ns_ = 0;
+  uint64_t anchor_unslewed_ns_ = 0;
   uint64_t anchor_true_us_ = 0;
   int64_t drift_ppm_ = 0;
+  bool is_slewed_ = false;  // the drift leaves unslewed_ns() alone
 };
 
 // xoshiro256** (Blackman, Vigna 2018), seeded by splitmix64.

@@ -25,8 +25,9 @@ void FaultDriver::begin_on_clock(const Planned& planned) {
   if (planned.kind == FaultKind::clock_jump) return jump_clocks(planned);
   Machine& machine = world_.machine(planned.node);
   const int64_t ppm = static_cast<int64_t>(planned.strength % 1'001) - 500;
-  machine.clock().set_drift_ppm(ppm);
-  tell(planned, true, fmt::format("{} us in a second", ppm));
+  const bool is_slew = planned.strength % 2 == 1;
+  is_slew ? machine.clock().set_slew_ppm(ppm) : machine.clock().set_drift_ppm(ppm);
+  tell(planned, true, fmt::format("{} us in a second{}", ppm, is_slew ? ", slewed" : ""));
   end_later(planned, [&machine] { machine.clock().set_drift_ppm(0); });
 }
 
