@@ -148,7 +148,7 @@ restore:
 
 # Makes a new cluster the standby of another one.
 standby:
-  host: ""
+  host: "" # with TLS, a name in the other site's certificate
   port: 6379
   # The login at the other site. Set it at both sites, so that they can switch roles.
   user: ""

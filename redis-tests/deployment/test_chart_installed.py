@@ -201,8 +201,9 @@ class Installed(unittest.TestCase):
                    "the backup is current")
 
         self.upgrade("tls.existingSecret=tls", "tls.requireClientCertificates=true",
-                     "auth.existingSecret=quoris", "backup.mode=none", "standby.host=quoris",
-                     "standby.existingSecret=quoris", release="far")
+                     "auth.existingSecret=quoris", "backup.mode=none",
+                     f"standby.host=quoris.{NAMESPACE}.svc", "standby.existingSecret=quoris",
+                     release="far")
         self.assert_whole(release="far")
         self.assertEqual(self.info("role", "far-1"), "slave")
 
@@ -219,7 +220,7 @@ class Installed(unittest.TestCase):
         self.wait_rolled_out()
         self.write_keys()
         applied = self.plane.kubectl("apply", "-f", os.path.join(ROOT, "docs/kubernetes.yaml"))
-        self.assertNotIn("created", applied)
+        self.assertEqual(re.findall(r"(\w+)\S* created", applied), ["networkpolicy"])
         self.assert_whole()
         self.run_job("quoris-backup")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)
