@@ -90,7 +90,8 @@ void handle_exists(DataContext& context) {
 void handle_touch(DataContext& context) {
   int64_t found = 0;
   for_each_key(context, 1, 1, [&](size_t, const store::HashedKey& key) {
-    if (context.find_for_read(key) != nullptr) ++found;
+    // The writer's lookup ignores CLIENT NO-TOUCH, which doesn't apply to this command.
+    if (context.writer().find_for_read(key) != nullptr) ++found;
     return true;
   });
   context.reply().integer(found);

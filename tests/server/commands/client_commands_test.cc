@@ -227,6 +227,18 @@ TEST_CASE("CLIENT SETINFO: library name and version stand in CLIENT INFO", "[ser
   CHECK(contains(client.ask({"CLIENT", "INFO"}), " lib-name=redis-py(x) lib-ver=1.2\n"));
 }
 
+TEST_CASE("CLIENT NO-TOUCH: TOUCH still counts as an access", "[server]") {
+  TestNode node;
+  TestClient client = node.connect();
+  REQUIRE(client.ask({"MSET", "touched", "1", "read", "1"}) == "+OK\r\n");
+  REQUIRE(client.ask({"CLIENT", "NO-TOUCH", "ON"}) == "+OK\r\n");
+  node.advance_ms(8000);
+  CHECK(client.ask({"GET", "read"}) == "$1\r\n1\r\n");
+  CHECK(client.ask({"TOUCH", "touched"}) == ":1\r\n");
+  CHECK(client.ask({"OBJECT", "IDLETIME", "touched"}) == ":0\r\n");
+  CHECK(client.ask({"OBJECT", "IDLETIME", "read"}) != ":0\r\n");
+}
+
 TEST_CASE("CLIENT NO-TOUCH and NO-EVICT: shown as flags", "[server]") {
   TestNode node;
   TestClient client = node.connect();
