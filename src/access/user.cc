@@ -165,7 +165,7 @@ Result<std::vector<std::string>, std::string> join_selectors(
   std::string selector;
   const std::string_view* begin = nullptr;  // of an open selector
   for (const std::string_view& word : words) {
-    if (word.starts_with('(') && !word.ends_with(')')) {
+    if (begin == nullptr && word.starts_with('(') && !word.ends_with(')')) {
       selector = word;
       begin = &word;
     } else if (begin != nullptr) {

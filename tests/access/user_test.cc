@@ -88,6 +88,7 @@ TEST_CASE("user: selectors hold one by one, and the furthest refusal is told", "
         "(%W~* resetchannels -@all +set)");
   CHECK(apply(user, {"(+get", "~a"}) ==
         "Unmatched parenthesis in acl selector starting at '(+get'.");
+  CHECK(apply(user, {"(~a", "+get", "(~b", "+set)"}).ends_with("Syntax error"));
   CHECK(apply(user, {"clearselectors"}) == "OK");
   CHECK(user.selectors().size() == 1);
 }
