@@ -142,7 +142,10 @@ class Setting(GroupsTest):
         node = self.cluster(1).add()
         config = self.folder / "quoris.conf"
         for line, cause in (('key-groups "job:*:" # jobs', "comment"), ("key-groups = job:", "'='"),
-                            ("key-groups \u201cjob:\u201d", "curly")):
+                            ("key-groups \u201cjob:\u201d", "curly"),
+                            ("key-groups `bull:*: user:*:`", "backquote"),
+                            ("key-groups bull:*:\u00a0user:*:", "U+00A0"),
+                            ("key-groups caf\u00e9: bull:*:\u200b user:*:", "U+200B")):
             config.write_text(line + "\n", encoding="utf-8")
             status, output = node.run_to_the_end("--include", str(config))
             self.assertEqual(status, 1)

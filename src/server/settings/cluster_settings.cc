@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <utility>
 
 #include "base/host_port.h"
 #include "base/join_strings.h"
+#include "base/json_writer.h"
 #include "base/key_layout.h"
 #include "base/text.h"
 #include "cluster/topology/map_check.h"
@@ -69,6 +71,30 @@ std::string format_partitions(const SettingValues& values) {
 
 // --- key-groups ----------------------------------------------------------------------------------
 
+namespace {
+
+// Returns the first character beyond ASCII that looks like a space or like nothing, or 0.
+uint32_t first_invisible_character(std::string_view text) {
+  constexpr std::pair<uint32_t, uint32_t> kRanges[] = {
+      {0x80, 0xA0},     {0xAD, 0xAD},     {0x34F, 0x34F},   {0x61C, 0x61C},   {0x115F, 0x1160},
+      {0x1680, 0x1680}, {0x180E, 0x180E}, {0x2000, 0x200F}, {0x2028, 0x202F}, {0x205F, 0x206F},
+      {0x2800, 0x2800}, {0x3000, 0x3000}, {0x3164, 0x3164}, {0xFEFF, 0xFEFF}, {0xFFA0, 0xFFA0}};
+  for (; !text.empty(); text.remove_prefix(1)) {
+    const size_t length = utf8_length(text);
+    if (length < 2) continue;
+    uint32_t code = static_cast<uint8_t>(text.front()) & (0x7FU >> length);
+    for (const char byte : text.substr(1, length - 1)) {
+      code = code << 6 | (static_cast<uint8_t>(byte) & 0x3FU);
+    }
+    for (const auto& [first, last] : kRanges) {
+      if (code >= first && code <= last) return code;
+    }
+  }
+  return 0;
+}
+
+}  // namespace
+
 Outcome parse_key_groups(SettingValues& values, const Custom::Input& input) {
   const Result<KeyLayout> layout =
       KeyLayout::parse((input.add ? values.key_groups + ' ' : "") + join_strings(input.words, " "));
@@ -83,6 +109,9 @@ Outcome parse_key_groups(SettingValues& values, const Custom::Input& input) {
     if (rules.find(quote) != std::string::npos)
       return std::string("a rule has a curly quote: use straight quotes around the value");
   }
+  if (rules.find('`') != std::string::npos) return std::string("a rule has a backquote");
+  if (const uint32_t code = first_invisible_character(rules); code != 0)
+    return fmt::format("a rule has the invisible character U+{:04X}: retype the line", code);
   values.key_groups = layout->text();
   return Done{};
 }
