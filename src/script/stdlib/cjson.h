@@ -30,7 +30,11 @@ struct JsonOptions {
   int keep_buffer = 1;  // has no effect
   int encode_invalid_numbers = kReject;
   int decode_invalid_numbers = 1;  // accept all that strtod() accepts
+  int marks_arrays = 0;            // decode_array_with_array_mt, of Redis 8
 };
+
+// A table whose metatable has this field is encoded as an array, even if it is empty.
+inline constexpr const char* kJsonArrayMark = "__is_cjson_array";
 
 // Pushes the JSON text of the value on top of the stack.
 void encode_json(lua_State* lua, const JsonOptions& options);

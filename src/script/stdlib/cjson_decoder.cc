@@ -201,6 +201,7 @@ class JsonDecoder {
   JsonDecoder(lua_State* lua, const JsonOptions& options, std::string_view text)
       : lua_(lua),
         depth_max_(options.decode_max_depth),
+        marks_arrays_(options.marks_arrays != 0),
         lexer_(lua, text, options.decode_invalid_numbers != 0) {}
 
   void decode() {
@@ -280,7 +281,14 @@ class JsonDecoder {
   }
 
   void push_array(int depth) {
-    open_table(depth, 2);
+    open_table(depth, marks_arrays_ ? 3 : 2);
+    if (marks_arrays_) {
+      // A shared metatable would let one script change the arrays of another.
+      lua_createtable(lua_, 0, 1);
+      lua_pushboolean(lua_, 1);
+      lua_setfield(lua_, -2, kJsonArrayMark);
+      lua_setmetatable(lua_, -2);
+    }
     if (token_.kind == JsonToken::array_end) return;
     int index = 0;
     do {
@@ -291,6 +299,7 @@ class JsonDecoder {
 
   lua_State* lua_;
   int depth_max_;
+  bool marks_arrays_;
   JsonLexer lexer_;
   JsonToken token_;
 };

@@ -96,15 +96,24 @@ class JsonEncoder {
       luaL_error(lua_, "Cannot serialise, excessive nesting (%d)", depth);
     }
     meter_.spend_on_scan();
-    const int64_t length = array_length();
-    if (length == 0) return write_object(depth);
+    const bool is_marked = is_marked_as_array();
+    const int64_t length = is_marked ? static_cast<int64_t>(lua_objlen(lua_, -1)) : array_length();
+    if (length == 0 && !is_marked) return write_object(depth);
+    out_.append('[');
     for (int64_t i = 1; i <= length; ++i) {
-      out_.append(i == 1 ? '[' : ',');
+      if (i > 1) out_.append(',');
       lua_rawgeti(lua_, -1, static_cast<int>(i));
       write_top(depth);
       lua_pop(lua_, 1);
     }
     out_.append(']');
+  }
+
+  bool is_marked_as_array() {
+    if (luaL_getmetafield(lua_, -1, kJsonArrayMark) == 0) return false;
+    const bool is_marked = lua_toboolean(lua_, -1) != 0;
+    lua_pop(lua_, 1);
+    return is_marked;
   }
 
   // The highest index of the table on top; 0 if the table is written as an object.

@@ -88,6 +88,10 @@ int cjson_decode_invalid_numbers(lua_State* lua) {
   return configure_switch(lua, begin_configuring(lua, 1).decode_invalid_numbers);
 }
 
+int cjson_decode_array_with_array_mt(lua_State* lua) {
+  return configure_switch(lua, begin_configuring(lua, 1).marks_arrays);
+}
+
 int cjson_encode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   encode_json(lua, json_options(lua));
@@ -110,6 +114,7 @@ constexpr auto kCjsonFunctions = std::to_array<luaL_Reg>({
     {"encode_keep_buffer", cjson_encode_keep_buffer},
     {"encode_invalid_numbers", cjson_encode_invalid_numbers},
     {"decode_invalid_numbers", cjson_decode_invalid_numbers},
+    {"decode_array_with_array_mt", cjson_decode_array_with_array_mt},
     {"new", open_cjson},
 });
 
