@@ -109,6 +109,7 @@ class Kept(DurableTest):
         self.client.call("HPEXPIRE", "h", 30, "FIELDS", 2, "a", "b")
         wait_until(lambda: self.client.call("DBSIZE") == 0, "the hash is gone")
         self.assertIn(b"expired_subkeys:2", self.client.call("INFO", "stats"))
+        self.assertIn(b"expired_fields:2", self.client.call("INFO", "stats"))
 
 
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")

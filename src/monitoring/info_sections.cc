@@ -349,6 +349,7 @@ void add_own_stats(MonitoringParts& node, InfoWriter& out) {
   out.add("rate_limited_requests", stats.rate_limited);
   out.add("expired_backlog", expired_backlog(node));
   out.add("expired_subkeys", stats.keyspace.expired_fields);
+  out.add("expired_fields", stats.keyspace.expired_fields);  // Valkey's name
   out.add("loop_turns", stats.turns);
   out.line("loop_turn_cpu_usec:p50={},p99={},p99.9={},max={}",
            stats.turn_cpu.percentile(50) / kNsPerUs, stats.turn_cpu.percentile(99) / kNsPerUs,

@@ -272,7 +272,8 @@ void handle_acl_cat(NodeContext& context) {
     return;
   }
   const uint32_t category = access::category_named(context.argument(2));
-  if (category == 0) return reply.error(errors::unknown_category(context.argument(2)));
+  if (category == 0 && !access::is_only_in_redis("@" + std::string(context.argument(2))))
+    return reply.error(errors::unknown_category(context.argument(2)));
   const command::CommandTable& table = context.node().runtime.commands();
   std::vector<std::string_view> names;
   for (uint32_t index = 0; index < table.size(); ++index) {

@@ -63,6 +63,7 @@ Outcome parse_renamed(SettingValues& values, const Custom::Input& input) {
       std::ranges::any_of(values.renamed_commands, is_renamed)) {
     return std::string("No such command in rename-command");
   }
+  if (equals_ignoring_case(name, other)) return Done{};
   const auto is_taken = [&](const auto& each) { return equals_ignoring_case(each.second, other); };
   if (!other.empty() &&
       (!table.may_rename_to(other) || std::ranges::any_of(values.renamed_commands, is_taken))) {

@@ -206,6 +206,10 @@ TEST_CASE("config file: what is said of commands that only Redis has is passed o
   CHECK(values.user_lines.size() == 1);
 }
 
+TEST_CASE("config file: a command that is renamed to itself keeps its name", "[config]") {
+  CHECK(load("rename-command CONFIG config").renamed_commands.empty());
+}
+
 TEST_CASE("config file: of `daemonize` the last place counts", "[config]") {
   CHECK(Settings(command_table())
             .apply_all(parse("daemonize yes\nsupervised systemd\ndaemonize no\nsupervised no")));
