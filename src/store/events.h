@@ -16,18 +16,20 @@ namespace quoris::store {
 
 // Classes as the letters of the setting name them.
 enum class EventClass : uint16_t {
-  generic = 1U << 0,   // g
-  string = 1U << 1,    // $
-  list = 1U << 2,      // l
-  set = 1U << 3,       // s
-  hash = 1U << 4,      // h
-  zset = 1U << 5,      // z
-  expired = 1U << 6,   // x
-  evicted = 1U << 7,   // e
-  stream = 1U << 8,    // t
-  key_miss = 1U << 9,  // m
-  module = 1U << 10,   // d
-  new_key = 1U << 11,  // n
+  generic = 1U << 0,        // g
+  string = 1U << 1,         // $
+  list = 1U << 2,           // l
+  set = 1U << 3,            // s
+  hash = 1U << 4,           // h
+  zset = 1U << 5,           // z
+  expired = 1U << 6,        // x
+  evicted = 1U << 7,        // e
+  stream = 1U << 8,         // t
+  key_miss = 1U << 9,       // m
+  module = 1U << 10,        // d
+  new_key = 1U << 11,       // n
+  overwritten = 1U << 12,   // o
+  type_changed = 1U << 13,  // c
 };
 
 class KeyspaceEvents {

@@ -174,7 +174,9 @@ void handle_bitop(DataContext& context) {
   if (!require_memory_at(context, key, size, 2 * size.logged)) return;
   const std::string result = combine_bits(*operation, sources);
   if (!result.empty()) {
+    const std::optional<store::Type> before = context.writer().type_for_events(key);
     context.writer().put_string(key, {.bytes = result}, store::kNoExpiry);
+    context.writer().notify_overwritten(key.bytes, before, store::Type::string);
     context.notify(store::EventClass::string, "set", key.bytes);
   } else if (delete_key(context, key)) {
     context.notify(store::EventClass::generic, "del", key.bytes);

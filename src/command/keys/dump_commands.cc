@@ -1,5 +1,6 @@
 // DUMP and RESTORE: a value in Redis's format, out and in.
 #include <limits>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -125,6 +126,8 @@ void handle_restore(DataContext& context) {
   const int64_t expire_at_ms = options->absolute                   ? *ttl
                                : *ttl > kLatest - context.now_ms() ? kLatest
                                                                    : context.now_ms() + *ttl;
+  const store::Type type = value.type;
+  const auto before = present == nullptr ? std::nullopt : std::optional(present->type());
   if (present != nullptr) context.writer().remove(key);
   if (*ttl > 0 && context.writer().is_over(expire_at_ms)) {
     if (present != nullptr) context.notify(store::EventClass::generic, "del", key.bytes);
@@ -139,6 +142,7 @@ void handle_restore(DataContext& context) {
   const size_t around = size_t{present != nullptr} + size_t{expires};
   context.writer().count_as_one(counted + around);
   context.notify(store::EventClass::generic, "restore", key.bytes);
+  context.writer().notify_overwritten(key.bytes, before, type);
   context.reply().ok();
 }
 

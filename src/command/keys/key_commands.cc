@@ -62,12 +62,15 @@ void remove_keys(DataContext& context) {
 bool rename(DataContext& context, const store::HashedKey& from, const store::HashedKey& to,
             bool only_if_absent) {
   if (context.find_for_write(to) != nullptr && only_if_absent) return false;
+  const std::optional<store::Type> before = context.writer().type_for_events(to);
   // Looked up again: the lookup of the target may have removed an expired entry.
   store::Entry* entry = context.find_for_write(from);
   QUORIS_ASSERT(entry != nullptr);
+  const store::Type type = entry->type();
   context.writer().move(from, *entry, context.writer(), to);
   context.notify(store::EventClass::generic, "rename_from", from.bytes);
   context.notify(store::EventClass::generic, "rename_to", to.bytes);
+  context.writer().notify_overwritten(to.bytes, before, type);
   return true;
 }
 
@@ -134,6 +137,7 @@ void handle_copy(DataContext& context) {
   store::Writer target = context.writer().in(options->to_db);
   const bool there = target.find_for_write(to) != nullptr;
   if (there && !options->replace) return context.reply().integer(0);
+  const std::optional<store::Type> before = target.type_for_events(to);
   // Looked up again: the lookup of the target may have removed an expired entry.
   store::Entry* entry = context.keyspace().find(from);
   QUORIS_ASSERT(entry != nullptr);
@@ -141,6 +145,7 @@ void handle_copy(DataContext& context) {
                         .allocated = entry->memory(),
                         .logged = serialized_size(context, *entry)};
   if (!context.require_memory(need)) return;
+  const store::Type type = entry->type();
   store::Substitution substitution(context.writer());
   target.copy(*entry, to);
   if (store::CommandText* const out = substitution.finish()) {
@@ -148,6 +153,7 @@ void handle_copy(DataContext& context) {
                   std::to_string(raw(out->number_of(target.db()))), "REPLACE"});
   }
   target.notify(store::EventClass::generic, "copy_to", to.bytes);
+  target.notify_overwritten(to.bytes, before, type);
   context.reply().integer(1);
 }
 

@@ -306,6 +306,7 @@ void store_result(DataContext& context, const SortOptions& options,
   // The items are encoded in a growing buffer first.
   const uint64_t temporary = 3 * size.logged + items.size() * sizeof(std::string_view);
   if (!require_memory_at(context, target, size, temporary)) return;
+  const std::optional<store::Type> before = context.writer().type_for_events(target);
   const bool was_there = delete_key(context, target);
   context.reply().integer(static_cast<int64_t>(items.size()));
   if (items.empty()) {
@@ -313,6 +314,7 @@ void store_result(DataContext& context, const SortOptions& options,
     return;
   }
   const std::vector<std::string_view> views(items.begin(), items.end());
+  context.writer().notify_overwritten(target.bytes, before, store::Type::list);
   context.writer().list_insert(target, nullptr, 0, views, "sortstore");
 }
 

@@ -132,7 +132,9 @@ bool assign(DataContext& context, const store::HashedKey& key, const Assignment&
   if (expire_at_ms != store::kNoExpiry && context.writer().is_over(expire_at_ms)) {
     assign_expired(context, key, assignment);
   } else {
+    const std::optional<store::Type> before = context.writer().type_for_events(key);
     context.writer().put_string(key, store::best_string(assignment.value), expire_at_ms);
+    context.writer().notify_overwritten(key.bytes, before, store::Type::string);
     notify_set(context, key, assignment);
   }
   return true;

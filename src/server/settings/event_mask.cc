@@ -32,9 +32,12 @@ constexpr EventMask all_classes() {
   return all & ~bit(EventClass::new_key);
 }
 
-// Shown behind the classes.
-constexpr Letter kOthers[] = {
-    {'K', kOnKeyspace}, {'E', kOnKeyevent}, {'m', bit(EventClass::key_miss)}};
+// Shown behind the classes. Redis hides the first two behind "A", but a cluster stores this text.
+constexpr Letter kOthers[] = {{'o', bit(EventClass::overwritten)},
+                              {'c', bit(EventClass::type_changed)},
+                              {'K', kOnKeyspace},
+                              {'E', kOnKeyevent},
+                              {'m', bit(EventClass::key_miss)}};
 
 EventMask bits_of(char letter) {
   if (letter == 'A') return all_classes();

@@ -413,13 +413,13 @@ constexpr SettingRow kRows[] = {
      .kind = Custom{.parse = &special::parse_events,
                     .format = &special::format_events,
                     .lines = &special::event_lines,
-                    .allowed = "letters of `KEAg$lshzxetmdn`"},
+                    .allowed = "letters of `KEAg$lshzxetmdnoc`"},
      .help = "Keyspace notifications to publish. Empty: none. Choose at least one channel: `K` "
              "for `__keyspace@<db>__:<key>`, `E` for `__keyevent@<db>__:<event>`. Event classes: "
              "`g` generic (DEL, EXPIRE, RENAME ...), `$` strings, `l` lists, `s` sets, `h` "
              "hashes, `z` sorted sets, `t` streams, `d` modules, `x` expired, `e` evicted; `A` is "
-             "all of these; `n` new keys, `m` misses. While any client is subscribed, each event "
-             "costs about as much as a PUBLISH."},
+             "all of these; `n` new keys, `o` overwritten keys, `c` changes of type, `m` misses. "
+             "While any client is subscribed, each event costs about as much as a PUBLISH."},
 
     // --- a copy of another server ---
     {.name = "replicaof",

@@ -298,7 +298,7 @@ std::string format_consistency(const SettingValues& values) {
 
 Outcome parse_events(SettingValues& values, const Custom::Input& input) {
   const std::optional<EventMask> mask = parse_event_mask(input.words[0]);
-  if (!mask) return std::string("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+  if (!mask) return std::string("Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.");
   values.notify_keyspace_events = *mask;
   return Done{};
 }

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -155,6 +156,19 @@ class Writer {
   // Tells subscribers of keyspace events.
   void notify(EventClass event_class, std::string_view name, std::string_view key) {
     if (events_ != nullptr) events_->on_event(event_class, name, db_, key);
+  }
+
+  // A command that replaces a whole value calls the first before that, and the second after it.
+  // The first returns nothing if the key is absent, or if nobody listens.
+  [[nodiscard]] std::optional<Type> type_for_events(const HashedKey& key) {
+    const Entry* const entry = events_ == nullptr ? nullptr : find_live(key);
+    return entry == nullptr ? std::nullopt : std::optional(entry->type());
+  }
+
+  void notify_overwritten(std::string_view key, std::optional<Type> before, Type after) {
+    if (!before) return;
+    notify(EventClass::overwritten, "overwritten", key);
+    if (*before != after) notify(EventClass::type_changed, "type_changed", key);
   }
 
   // --- collections --------------------------------------------------------------------------

@@ -160,12 +160,14 @@ void Writer::set_pop(const HashedKey& key, Entry& entry, size_t count,
 void Writer::set_put(const HashedKey& key, std::unique_ptr<SetTable> members,
                      std::string_view event) {
   QUORIS_ASSERT(members->size() > 0);
+  const std::optional<Type> before = type_for_events(key);
   if (const auto block = SetValue::block_of(*members, store_.limits())) {
     const Encoding encoding = block->encoding;
     put_block(key, {.type = Type::set, .encoding = encoding, .block = block->bytes}, kNoExpiry);
   } else {
     put_large(key, Type::set, std::move(members), kNoExpiry);
   }
+  notify_overwritten(key.bytes, before, Type::set);
   notify(EventClass::set, event, key.bytes);
 }
 

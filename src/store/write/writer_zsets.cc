@@ -80,6 +80,7 @@ void Writer::zset_store(const HashedKey& key, std::span<ScoredMember> members,
     if (remove(key)) notify(EventClass::generic, "del", key.bytes);
     return;
   }
+  const std::optional<Type> before = type_for_events(key);
   if (!std::is_sorted(members.begin(), members.end())) std::sort(members.begin(), members.end());
   if (ZsetValue::fits(members, store_.limits())) {
     const std::string block = ZsetValue::block_of(members);
@@ -93,6 +94,7 @@ void Writer::zset_store(const HashedKey& key, std::span<ScoredMember> members,
     }
     put_large(key, Type::zset, std::move(value), kNoExpiry);
   }
+  notify_overwritten(key.bytes, before, Type::zset);
   if (!event.empty()) notify(EventClass::zset, event, key.bytes);
 }
 
