@@ -32,6 +32,7 @@ enum class Feature : uint8_t {
   durable_default,      // a member defaults to `appendfsync always`, and reports a weaker policy
   strict_by_default,    // `strict-order auto` takes effect, and primaries serve runs of reads
   locked_exports,       // the sequencer begins the snapshots of an export
+  export_dialects,      // a primary writes a snapshot in the dialect that the request names
   kill_by_user,         // a member closes a user's connections for another member
   adopted_users,        // the leader applies the members' edited users
   journalled_messages,  // the journal's owner takes the messages of other nodes

@@ -72,6 +72,21 @@ class ExportTest(ClusterTest):
         self.exported(cluster.nodes[2].port)
         self.check_file(cluster.nodes[0])
 
+    def test_every_primary_writes_for_the_named_server(self):
+        node = self.cluster(3, *SHARDED).nodes[0]
+        streams = 30
+        with node.client() as client:
+            for number in range(streams):
+                client.call("XADD", f"stream:{number}", "1-1", "body", "x" * 16_378)
+        for options, header, back_length in (((), b"REDIS0014", b"\x7f\xff"),
+                                             (("--for", "redis-8.6"), b"REDIS0010", b"\0\xff\xff"),
+                                             (("--for", "valkey-9.1"), b"VALKEY080", b"\x7f\xff")):
+            self.exported(node.port, options=options)
+            with open(self.path, "rb") as file:
+                content = file.read()
+            self.assertEqual(content[:9], header)
+            self.assertEqual(content.count(b"x" * 100 + back_length), streams)
+
     def test_only_a_field_ttl_raises_the_version(self):
         node = self.cluster(3, *SHARDED).nodes[0]
         node.call("HSET", "hash", "field", "value")

@@ -165,9 +165,25 @@ class ImportTest(unittest.TestCase):
             file.write(b"\xff" * 50)
         self.assertRegex(self.imported(path, status=1), r"dump\.rdb: .*at byte \d+")
         with open(path, "wb") as file:
-            file.write(b"REDIS0099")
-        self.assertIn("is newer than", self.imported(path, status=1, options=["--replace"]))
+            file.write(b"REDIS0016\xf1")
+        self.assertIn("the opcode 241 (KEY_NOEVICT)",
+                      self.imported(path, status=1, options=["--replace"]))
         self.assertIn("cannot open", self.imported(path + ".missing", status=1))
+
+    def test_files_of_redis_8_10_and_valkey_9_2(self):
+        """No package has these releases, so the bytes follow the description of their formats."""
+        end = b"\xff" + bytes(8)
+        template = b"\xf2\x05\x02\x03age\x04name"
+        compact = b"\x20\x03ann\x05\xc0\x2a\x03Ann" + b"\x1f\x03bob\x01\x01\x04name\x03Bob"
+        self.imported(self.file("redis.rdb", b"REDIS0015" + template + compact + end))
+        paths = b"\x17\x05paths\x01\x01p\x01\x01f\x01v" + b"\x00\x05plain\x01x"
+        said = self.imported(self.file("valkey.rdb", b"VALKEY081" + paths + end),
+                             status=SOME_LEFT_OUT, options=["--replace"])
+        self.assertIn('NOT TAKEN: a path hash, 1 time: "paths"', said)
+        self.assertEqual(self.keys(), [b"ann", b"bob", b"plain"])
+        with self.target.client() as client:
+            self.assertEqual(client.call("HMGET", "ann", "age", "name"), [b"42", b"Ann"])
+            self.assertEqual(client.call("HGETALL", "bob"), [b"name", b"Bob"])
 
     def test_files_of_other_kinds_are_refused(self):
         log = log_of((b"SET", b"a", b"x"))

@@ -156,6 +156,7 @@ MARKS = {
         "test_sentinel_failover.*.test_redis_rb",
         "test_sentinel_failover.*_isolated_*",
         "test_sentinel_port.Isolated.*",
+        "test_size_boundaries.LargeBoundaries.*",
         "test_slots_port.Changes.*_isolated_*",
         "test_slots_port.Changes.*_proxy_*",
         "test_slots_port.Changes.*_tls_*",

@@ -100,7 +100,9 @@ bool visit_listpack(std::string_view block, const VisitElement& visit) {
     if (kind == kEnd) return reader.is_good() && reader.at_end();
     const auto element = listpack_entry(kind, reader);
     if (!element || !reader.is_good()) return false;
-    reader.take(store::listpack_back_length(before - reader.rest().size()));
+    const size_t size = before - reader.rest().size();
+    const bool is_short = store::has_two_back_lengths(size) && !reader.rest().starts_with('\0');
+    reader.take(store::listpack_back_length(size) - size_t{is_short});
     if (!reader.is_good()) return false;
     visit(*element);
   }

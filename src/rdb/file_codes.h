@@ -6,7 +6,9 @@
 namespace quoris::rdb {
 
 enum FileCode : uint8_t {
-  key_metadata = 243,  // of Redis 8.6; Valkey 9 has slots there that are on their way
+  // Valkey has other opcodes with these two numbers.
+  template_of_hashes = 242,  // of Redis 8.10
+  key_metadata = 243,        // of Redis 8.6
   slot_info = 244,
   function = 245,
   function_of_7_0_rc = 246,

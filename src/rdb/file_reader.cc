@@ -48,7 +48,7 @@ FileReader::FileReader(std::string_view file)
   std::string_view digits = std::string_view(header_).substr(name);
   digits.remove_prefix(std::min(digits.find_first_not_of('0'), digits.size()));
   const auto version = parse_uint64(digits);
-  version_ = version ? static_cast<unsigned>(*version) : std::numeric_limits<unsigned>::max();
+  version_ = static_cast<unsigned>(version.value_or(0));
   note_done();
 }
 
@@ -94,11 +94,12 @@ Result<bool> FileReader::next(FileKey& key) {
 
 Result<bool> FileReader::read_header(FileKey& key) {
   key.library = {};
-  if (version_ > (is_of_valkey() ? kNewestOfValkey : kNewestOfRedis)) {
-    return Error{Errc::unsupported,
-                 fmt::format("its RDB version ({}) is newer than this release supports", header_)};
-  }
+  if (version_ == 0) return damage("its header has no version");
   while (true) {
+    if (hash_templates_.is_over_limit()) {
+      return Error{Errc::unsupported, fmt::format("its hash templates take more than {} MB",
+                                                  HashTemplates::kMemoryMax >> 20)};
+    }
     good_offset_ = offset();
     const uint8_t code = reader_.byte();
     if (!reader_.is_good()) return damage("it is truncated");
@@ -119,6 +120,7 @@ Result<bool> FileReader::read_header(FileKey& key) {
       case Found::key:
         break;
     }
+    if (!is_known_type(code, is_of_valkey())) return unknown_code(code);
     key.db = db_;
     key.key = read_string(reader_, key.bytes);
     key.type = code;
@@ -159,6 +161,10 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       if (!skip_key_metadata(reader_)) return Found::damage;
       key.value.lacks = "a module's key metadata";
       return Found::note_on_key;
+    case template_of_hashes:
+      if (is_of_valkey()) return Found::key;
+      hash_templates_.add(reader_);
+      break;
     case slot_info:
       for (int i = 0; i < 3; ++i) static_cast<void>(read_length(reader_));
       break;
@@ -177,8 +183,6 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       return reader_.is_good() && !key.library.empty() ? Found::library : Found::damage;
     case module_data:
       return read_module_data();
-    case function_of_7_0_rc:
-      return Found::damage;
     case end_of_file: {
       if (version_ < kFirstWithChecksum) return Found::end;
       const std::string_view rest = file_.substr(done_, offset() - done_);
@@ -205,6 +209,14 @@ FileReader::Found FileReader::read_module_data() {
     modules_.push_back(std::move(id.name));
   }
   return Found::note;
+}
+
+Error FileReader::unknown_code(uint8_t code) const {
+  const std::string what = describe_unknown_code(code, is_of_valkey());
+  if (version_ <= kVersionOfRedis88) return damage("it is damaged, or has " + what);
+  return {Errc::unsupported,
+          fmt::format("it has RDB version {}, and this release can't skip {}, at byte {}", version_,
+                      what, before_ + good_offset_)};
 }
 
 Error FileReader::damage(std::string_view what) const {

@@ -1,4 +1,5 @@
-// dump.rdb, key by key: files of Redis 2.8 to 8.8 and of Valkey 8 and 9. Pure.
+// dump.rdb, key by key: files of Redis 2.8 and later and of Valkey, as far as their types and
+// opcodes are known. Pure.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +9,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "rdb/hash_templates.h"
 #include "rdb/index_data.h"
 #include "rdb/value_reader.h"
 
@@ -39,7 +41,8 @@ class FileReader {
   explicit FileReader(std::string_view file);
 
   // The next key or library. False: there is none. Errors name the offset; nothing may be read
-  // after one, unless it was for want of bytes and go_on() brings more.
+  // after one, unless it was for want of bytes and go_on() brings more. Errc::unsupported means
+  // that the file is probably sound, so that another copy of it would fail as well.
   [[nodiscard]] Result<bool> next(FileKey& key);
 
   // How far it is, and behind the end where the file ends: a log of commands may follow.
@@ -64,6 +67,8 @@ class FileReader {
   // Definitions stand before the keys, so they are complete at the first key or at the end.
   [[nodiscard]] const IndexData& index_data() const { return index_data_; }
 
+  [[nodiscard]] const HashTemplates& hash_templates() const { return hash_templates_; }
+
   // Other data of modules that belongs to no key.
   [[nodiscard]] uint64_t notes_of_modules() const { return module_data_; }
 
@@ -72,6 +77,8 @@ class FileReader {
 
   // The database that the replication stream behind this snapshot has selected at its start.
   [[nodiscard]] uint64_t stream_database() const { return stream_database_; }
+
+  [[nodiscard]] unsigned version() const { return version_; }
 
   // The major version of the Redis that wrote the file, or 0 if the file does not say.
   [[nodiscard]] uint64_t major_version() const { return major_version_; }
@@ -84,6 +91,7 @@ class FileReader {
   Found read_module_data();
   void note_done();
   [[nodiscard]] bool is_of_valkey() const;
+  [[nodiscard]] Error unknown_code(uint8_t code) const;
   [[nodiscard]] Error damage(std::string_view what) const;
 
   std::string_view file_;
@@ -96,6 +104,7 @@ class FileReader {
   unsigned version_ = 0;
   DbIndex db_{0};
   IndexData index_data_;
+  HashTemplates hash_templates_;
   uint64_t module_data_ = 0;
   std::vector<std::string> modules_;
   uint64_t stream_database_ = 0;

@@ -61,7 +61,7 @@ void FileWriter::add_library(std::string_view code) {
 
 void FileWriter::set_rdb_version(unsigned version, Dialect dialect) {
   QUORIS_ASSERT(checksum_ == 0);
-  const bool needs_valkey = dialect == Dialect::valkey && version > kVersionWritten;
+  const bool needs_valkey = is_valkey(dialect) && version > kVersionWritten;
   const std::string header = needs_valkey ? "VALKEY080" : fmt::format("REDIS{:04}", version);
   bytes_.replace(0, header.size(), header);
 }

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "rdb/file_codes.h"
 #include "rdb/module_value.h"
 #include "rdb/value_reader.h"
 #include "rdb/value_types.h"
@@ -13,7 +14,21 @@ namespace quoris::rdb {
 
 namespace {
 
-constexpr uint8_t kArray = 28;  // of Redis 8.8
+constexpr uint8_t kPathHash = 23;  // of Valkey 9.2
+constexpr uint8_t kArray = 28;     // of Redis 8.8
+
+struct NamedOpcode {
+  bool is_of_valkey;
+  uint8_t code;
+  std::string_view name;
+};
+
+constexpr NamedOpcode kUnskippableOpcodes[] = {
+    {false, 241, "KEY_NOEVICT"},
+    {false, function_of_7_0_rc, "FUNCTION_PRE_GA"},
+    {true, 242, "UPDATE, a write during a forkless sync"},
+    {true, 243, "SLOT_IMPORT, an unfinished slot migration"},
+};
 
 void skip_string(ByteReader& reader) {
   ByteArena unused;
@@ -49,7 +64,33 @@ std::string leave_out_array(ByteReader& reader) {
   return reader.is_good() ? "an array" : "";
 }
 
+// The number of paths; then each with the number of its fields, and their names and values.
+std::string leave_out_path_hash(ByteReader& reader) {
+  for (uint64_t paths = read_length(reader); paths > 0 && reader.is_good(); --paths) {
+    skip_string(reader);
+    for (uint64_t fields = read_length(reader); fields > 0 && reader.is_good(); --fields) {
+      skip_string(reader);
+      skip_string(reader);
+    }
+  }
+  return reader.is_good() ? "a path hash" : "";
+}
+
 }  // namespace
+
+bool is_known_type(uint8_t type, bool is_of_valkey) {
+  if (type == kPathHash) return is_of_valkey;
+  if (type > kPathHash) return !is_of_valkey && type <= raw(ValueType::hash_template);
+  return type != 6 && type != 8;  // the former was a module's value in a prerelease
+}
+
+std::string describe_unknown_code(uint8_t code, bool is_of_valkey) {
+  for (const NamedOpcode& each : kUnskippableOpcodes) {
+    if (each.code == code && each.is_of_valkey == is_of_valkey)
+      return fmt::format("the opcode {} ({})", code, each.name);
+  }
+  return fmt::format("the unknown type or opcode {}", code);
+}
 
 std::string describe_module_value(std::string_view name) {
   return fmt::format("a value of the module type {}", name);
@@ -58,6 +99,7 @@ std::string describe_module_value(std::string_view name) {
 std::string leave_out(uint8_t type, ByteReader& reader) {
   if (type == raw(ValueType::module)) return leave_out_module_value(reader);
   if (type == kArray) return leave_out_array(reader);
+  if (type == kPathHash) return leave_out_path_hash(reader);
   return "";
 }
 

@@ -12,6 +12,12 @@ namespace quoris::rdb {
 // How reports name the state of XADD IDMP, while a cluster can't store it.
 inline constexpr std::string_view kProducerIds = "a stream's ids of producers (IDMP)";
 
+// Returns true if a value with this type byte can be read, or skipped with leave_out().
+[[nodiscard]] bool is_known_type(uint8_t type, bool is_of_valkey);
+
+// Describes any other byte that stands where a type does, with its name if that is known.
+[[nodiscard]] std::string describe_unknown_code(uint8_t code, bool is_of_valkey);
+
 // Reads over the value behind its type's byte. Returns what it is ("a value of the module type
 // vectorset"); empty: unknown, so its end is as well.
 [[nodiscard]] std::string leave_out(uint8_t type, ByteReader& reader);

@@ -3,6 +3,7 @@
 #include "rdb/byte_reader.h"
 #include "rdb/crc64.h"
 #include "rdb/file_codes.h"
+#include "rdb/left_out.h"
 #include "rdb/value_reader.h"
 
 namespace quoris::rdb {
@@ -14,8 +15,8 @@ constexpr size_t kFooter = 2 + kChecksum;
 
 }  // namespace
 
-void append_footer(std::string& value) {
-  value += static_cast<char>(kVersionWritten);
+void append_footer(std::string& value, unsigned version) {
+  value += static_cast<char>(version);
   value += '\0';
   const uint64_t checksum = crc64(value);
   for (unsigned i = 0; i < kChecksum; ++i) value += static_cast<char>(checksum >> (8 * i) & 0xFF);
@@ -27,8 +28,12 @@ std::optional<std::string_view> value_of(std::string_view payload) {
   ByteReader footer(payload.substr(payload.size() - kFooter));
   const auto version = footer.little<uint16_t>();
   const auto checksum = footer.little<uint64_t>();
-  const bool is_known = version <= kNewestOfRedis || version == kNewestOfValkey;
-  if (!is_known || checksum != crc64(covered)) return std::nullopt;
+  const bool is_of_valkey = version >= kFirstVersionOfValkey;
+  // Redis 8.10 replicates HIMPORT as a RESTORE without a checksum.
+  const bool is_omitted = checksum == 0 && version > kVersionOfRedis88 && !is_of_valkey;
+  if (!is_omitted && checksum != crc64(covered)) return std::nullopt;
+  const auto type = static_cast<uint8_t>(payload.front());
+  if (is_of_valkey && type != function && !is_known_type(type, true)) return std::nullopt;
   return payload.substr(0, payload.size() - kFooter);
 }
 

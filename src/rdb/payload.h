@@ -11,16 +11,18 @@
 
 namespace quoris::rdb {
 
-// Versions of the format: the one that is written here, which Redis 7.0 has too, and the newest
-// ones that are read, of Redis 8.8 and of Valkey 9. No version of Valkey has a number between them.
+// Versions of the format. Any is read, as far as its types are known. Those from kVersionWritten,
+// which is Redis 7.0's, to kVersionOfRedis88 are written.
 inline constexpr unsigned kVersionWritten = 10;
-inline constexpr unsigned kNewestOfRedis = 14;
-inline constexpr unsigned kNewestOfValkey = 80;
+inline constexpr unsigned kVersionOfRedis88 = 14;
+// From this version on, the numbers of new types and opcodes are Valkey's.
+inline constexpr unsigned kFirstVersionOfValkey = 80;
 
 // Behind a value: makes a payload of it.
-void append_footer(std::string& value);
+void append_footer(std::string& value, unsigned version = kVersionWritten);
 
-// The value, its type first. Nothing: the checksum is wrong, or the version too new.
+// The value, its type first. Nothing: the checksum is wrong, or the type is an unknown one
+// of Valkey.
 [[nodiscard]] std::optional<std::string_view> value_of(std::string_view payload);
 
 // The texts of the libraries in what FUNCTION DUMP answers. Nothing: it is something else.

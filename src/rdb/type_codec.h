@@ -14,6 +14,7 @@
 
 #include "base/breath.h"
 #include "rdb/byte_reader.h"
+#include "rdb/dialect.h"
 #include "rdb/module_value.h"
 #include "rdb/value_reader.h"
 #include "rdb/value_types.h"
@@ -50,7 +51,11 @@ struct NativeCodec {
 
   // Returns the type byte of what save() writes behind it.
   ValueType (*type_of)(const store::Entry& entry) = nullptr;
-  void (*save)(const store::Entry& entry, std::string& out, const SaveStep& step) = nullptr;
+  void (*save)(const store::Entry& entry, std::string& out, const SaveStep& step,
+               Dialect dialect) = nullptr;
+
+  // Returns true if save() writes a listpack element that has two forms (rdb/dialect.h).
+  bool (*is_ambiguous)(const store::Entry& entry) = nullptr;
 };
 
 struct TypeCodec {
@@ -60,7 +65,7 @@ struct TypeCodec {
   // Exports call this instead of save() for a large value that exceeds a piece. It may append the
   // first bytes, and returns the encoder of the rest, which includes a module's end mark.
   std::unique_ptr<ValueEncoder> (*begin_encoding)(const store::Entry& entry, Spool& spool,
-                                                  std::string& out) = nullptr;
+                                                  std::string& out, Dialect dialect) = nullptr;
 };
 
 // Returns null unless the type is a known record type. It is defined in src/types/all.cc.

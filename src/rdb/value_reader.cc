@@ -125,6 +125,28 @@ class CollectionReader {
     }
   }
 
+  // All fields, then all values. A listpack of values begins with the id of a template.
+  void compact_hash(bool is_listpack) {
+    enum FieldsFormat : uint8_t { in_listpack, as_strings };
+
+    const uint64_t format = read_length(reader_);
+    if (format > as_strings) return reader_.fail();
+    format == in_listpack ? block(&visit_listpack) : strings();
+    const size_t fields = value_.elements.size();
+    if (is_listpack) block(&visit_listpack);
+    for (size_t i = 0; !is_listpack && i < fields && reader_.is_good(); ++i) add_string();
+    const size_t first_value = fields + size_t{is_listpack};
+    if (value_.elements.size() != first_value + fields) return reader_.fail();
+    if (!reader_.claim(2 * fields * sizeof(std::string_view))) return;
+    std::vector<std::string_view> pairs;
+    pairs.reserve(2 * fields);
+    for (size_t i = 0; i < fields; ++i) {
+      pairs.push_back(value_.elements[i]);
+      pairs.push_back(value_.elements[first_value + i]);
+    }
+    value_.elements = std::move(pairs);
+  }
+
   // Of a block with fields, values and times in turn; 0 is none.
   void split_times() {
     if (value_.elements.size() % 3 != 0) return reader_.fail();
@@ -210,6 +232,8 @@ void read_hash(ValueType type, ByteReader& reader, CollectionReader& collection)
     collection.block(&visit_zipmap);
   } else if (type == ValueType::hash_valkey || type == ValueType::hash_timed) {
     collection.timed_fields(type == ValueType::hash_valkey);
+  } else if (type == ValueType::hash_compact || type == ValueType::hash_compact_listpack) {
+    collection.compact_hash(type == ValueType::hash_compact_listpack);
   } else if (type == ValueType::hash_timed_listpack) {
     reader.little<int64_t>();  // the earliest time
     collection.block(&visit_listpack);
@@ -258,6 +282,8 @@ bool read_as(ValueType type, ByteReader& reader, Value& value, Breath& breath) {
     case ValueType::hash_valkey:
     case ValueType::hash_timed:
     case ValueType::hash_timed_listpack:
+    case ValueType::hash_compact:
+    case ValueType::hash_compact_listpack:
       is(Type::hash);
       read_hash(type, reader, collection);
       return true;

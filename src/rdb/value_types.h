@@ -32,6 +32,12 @@ enum class ValueType : uint8_t {
   hash_timed_listpack = 25,
   stream_4 = 26,  // of Redis 8.6: with ids by which producers' repeats are known
   stream_5 = 27,  // of Redis 8.8: with pending entries that no consumer has
+  // The compact hashes of Redis 8.10, whose values are a listpack or a series of strings. A payload
+  // has the fields in front of them. In a file they refer to a template (rdb/hash_templates.h).
+  hash_compact_listpack = 29,
+  hash_template_listpack = 30,
+  hash_compact = 31,
+  hash_template = 32,
 };
 
 }  // namespace quoris::rdb

@@ -121,9 +121,10 @@ void append_collection(std::string& out, const store::Entry& entry, const SaveSt
   buffer.flush();
 }
 
-void append_record_value(std::string& out, const store::Entry& entry, const SaveStep& step) {
+void append_record_value(std::string& out, const store::Entry& entry, const SaveStep& step,
+                         Dialect dialect) {
   const TypeCodec& codec = *find_type_codec(entry.type());
-  if (codec.native.save != nullptr) return codec.native.save(entry, out, step);
+  if (codec.native.save != nullptr) return codec.native.save(entry, out, step, dialect);
   ModuleWriter items(out);
   codec.module.save(entry, items, step);
   items.write_end();
@@ -222,9 +223,20 @@ unsigned version_for(ValueType type) {
                                                                          : kVersionWritten;
 }
 
+unsigned version_for_short_back_lengths(Dialect dialect) {
+  if (!has_short_back_lengths(dialect)) return kVersionWritten;
+  return is_valkey(dialect) ? version_for(ValueType::hash_valkey) : kVersionOfRedis88;
+}
+
+bool is_ambiguous(const store::Entry& entry) {
+  if (!store::is_record_type(entry.type())) return false;
+  const NativeCodec& native = find_type_codec(entry.type())->native;
+  return native.is_ambiguous != nullptr && native.is_ambiguous(entry);
+}
+
 ValueType append_type(std::string& out, const store::Entry& entry, Dialect dialect) {
   ValueType type = value_type_of(entry);
-  if (type == ValueType::hash_timed && dialect == Dialect::valkey) type = ValueType::hash_valkey;
+  if (type == ValueType::hash_timed && is_valkey(dialect)) type = ValueType::hash_valkey;
   out += static_cast<char>(type);
   if (type == ValueType::module) {
     const ModuleCodec& codec = find_type_codec(entry.type())->module;
@@ -237,7 +249,7 @@ void append_value(std::string& out, const store::Entry& entry,
                   const std::function<void(size_t)>& step, Dialect dialect) {
   const store::Type type = entry.type();
   const ValueType written = append_type(out, entry, dialect);
-  if (store::is_record_type(type)) return append_record_value(out, entry, step);
+  if (store::is_record_type(type)) return append_record_value(out, entry, step, dialect);
   if (entry.has_field_times()) {
     return append_timed_hash(out, store::HashView(entry), written, step);
   }

@@ -31,6 +31,11 @@ void append_valkey_field_time(std::string& out, int64_t expire_at_ms);
 [[nodiscard]] ValueType value_type_of(const store::Entry& entry);
 // Returns the version of Redis's format that has the features of a result of append_type().
 [[nodiscard]] unsigned version_for(ValueType type);
+// Returns true if the value is written differently for has_short_back_lengths().
+[[nodiscard]] bool is_ambiguous(const store::Entry& entry);
+// Returns the version to declare for such a value. Redis before 8.8 then refuses it, instead of
+// crashing when it is read.
+[[nodiscard]] unsigned version_for_short_back_lengths(Dialect dialect);
 // Appends the type's byte, and the id of a module's type.
 ValueType append_type(std::string& out, const store::Entry& entry,
                       Dialect dialect = Dialect::redis);

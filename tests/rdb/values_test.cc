@@ -195,19 +195,68 @@ TEST_CASE("rdb: a payload has its checksum and a version", "[rdb]") {
   CHECK_FALSE(value_of(""));
 }
 
-TEST_CASE("rdb: payloads of Redis up to 8.8 and of Valkey 9 are read", "[rdb]") {
-  const auto is_read = [](char version) {
-    std::string payload = ValueType::string + text("abc") + version + '\0';
-    uint64_t checksum = crc64(payload);
-    for (int i = 0; i < 8; ++i, checksum >>= 8) payload += static_cast<char>(checksum & 0xFF);
+TEST_CASE("rdb: a payload of any version is read, unless its type is an unknown one of Valkey",
+          "[rdb]") {
+  const auto is_read = [](ValueType type, unsigned version) {
+    std::string payload = type + text("abc");
+    append_footer(payload, version);
     return value_of(payload).has_value();
   };
-  CHECK(is_read(6));
-  CHECK(is_read(14));
-  CHECK_FALSE(is_read(15));
-  CHECK_FALSE(is_read(79));
-  CHECK(is_read(80));
+  for (const unsigned version : {6U, 14U, 15U, 79U, 80U, 81U}) {
+    CHECK(is_read(ValueType::string, version));
+    CHECK(is_read(ValueType::hash_timed, version) == (version < 80));
+  }
+}
+
+TEST_CASE("rdb: only a payload of Redis 8.10 or later may omit its checksum", "[rdb]") {
+  const auto is_read = [](char version) {
+    return value_of(ValueType::string + text("abc") + version + std::string(9, '\0')).has_value();
+  };
+  CHECK(is_read(15));
+  CHECK_FALSE(is_read(14));
   CHECK_FALSE(is_read(81));
+}
+
+TEST_CASE("rdb: a listpack's element may have either form of its back length", "[rdb]") {
+  const auto [size, longer] = GENERATE(std::pair{size_t{16'378}, raw("\0\xFF\xFF")},
+                                       std::pair{size_t{2'097'146}, raw("\0\xFF\xFF\xFF")});
+  const std::string item(size, 'x');
+  for (const std::string& back : {longer, '\x7F' + longer.substr(2)}) {
+    std::string block = std::string(6, '\0') + '\xF0';
+    append_little(block, size, 4);
+    // The next element begins with a zero as well.
+    block += item + back + raw("\0\1\xFF");
+    std::string value;
+    append_string(value, block);
+    check(ValueType::set_listpack + value, {item, "0"});
+  }
+}
+
+TEST_CASE("rdb: compact hashes", "[rdb]") {
+  const auto listpack = [](const std::string& items) {
+    return text(std::string(6, '\0') + items + '\xFF');
+  };
+  const std::string fields =
+      GENERATE_REF('\0' + listpack("\x81x\2\x82yy\3"), "\1\2" + text("x") + text("yy"));
+  check(ValueType::hash_compact + fields + text("one") + "\xC0\2", {"x", "one", "yy", "2"});
+  const auto with_values = [&](const std::string& values) {
+    return ValueType::hash_compact_listpack + fields + listpack("\7\1" + values);
+  };
+  check(with_values("\x83one\4\2\1"), {"x", "one", "yy", "2"});
+  CHECK(read(with_values("\2\1")).verdict == Verdict::damaged);
+  CHECK(read(with_values("\2\1\2\1\2\1")).verdict == Verdict::damaged);
+  CHECK(read(ValueType::hash_compact + fields + text("one")).verdict == Verdict::damaged);
+}
+
+TEST_CASE("rdb: a server's name tells its dialect", "[rdb]") {
+  CHECK(dialect_of_server("redis-8.6.2") == Dialect::redis);
+  CHECK(dialect_of_server("redis-8.10") == Dialect::redis_8_8);
+  CHECK(dialect_of_server("valkey-8.1") == Dialect::redis);
+  CHECK(dialect_of_server("valkey-9.0.3") == Dialect::valkey);
+  CHECK(dialect_of_server("valkey-10.0") == Dialect::valkey_9_1);
+  for (const char* wrong : {"", "redis", "redis-8", "redis-x.1", "other-9.1"}) {
+    CHECK_FALSE(dialect_of_server(wrong));
+  }
 }
 
 }  // namespace

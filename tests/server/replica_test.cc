@@ -36,7 +36,7 @@ struct Copying {
                                   request({"CLUSTER", "COUNTKEYSINSLOT", "0"}) +
                                   request({"REPLCONF", "listening-port", "6379"}) +
                                   request({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
-                                  request({"REPLCONF", "version", "9.0.0"});
+                                  request({"REPLCONF", "version", "9.2.0"});
     const std::string heard = source.heard();
     source.say(node, "+PONG\r\n-ERR what?\r\n-ERR no cluster\r\n+OK\r\n+OK\r\n-ERR what?\r\n");
     CHECK(heard == handshake + request({"HELLO"}));
@@ -90,10 +90,18 @@ TEST_CASE("replica: a snapshot that can't be read leaves what is here", "[replic
   copying.source.hang_up();
   copying.wait_for_connection();
   copying.greet();
-  const std::string newer = "REDIS9999" + dump({{"b", "2"}}).substr(9);
+  // An unknown byte is probably damage in an old format, and an opcode in a new one.
+  const bool is_newer = GENERATE(false, true);
+  const std::string newer =
+      (is_newer ? "VALKEY081\xF2" : "REDIS0010\xE0") + dump({{"b", "2"}}).substr(9);
   copying.source.say(copying.node,
                      fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kId, newer.size(), newer));
-  CHECK(copying.info("master_link_problem").find("newer than this release") != std::string::npos);
+  CHECK_THAT(copying.info("master_link_problem"),
+             Catch::Contains(is_newer ? "opcode 242 (UPDATE" : "damaged"));
+  CHECK(copying.info("master_link_needs_operator") == (is_newer ? "1" : "0"));
+  const int connections = copying.source.connections;
+  for (int i = 0; i < 200; ++i) copying.node.advance_ms(100);
+  CHECK((copying.source.connections == connections) == is_newer);
   CHECK(copying.info("master_full_syncs") == "1");
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
 }

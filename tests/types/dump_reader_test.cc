@@ -128,6 +128,49 @@ TEST_CASE("dump reader: what only Redis 8 has is named and read over", "[rdb]") 
                      "array: an array", "plain: a module's key metadata"});
 }
 
+TEST_CASE("dump reader: hashes with templates become plain ones, wherever the dump is cut",
+          "[rdb]") {
+  const std::string values = text(std::string(6, '\0') + "\5\1\x83one\4\2\1\xFF");
+  std::string file = "REDIS0015\xF2\5\2" + text("x") + text("yy");
+  file += "\x1E" + text("listpack") + values;
+  file += "\x20" + text("array") + "\5" + text("one") + "\xC0\2";
+  file += "\x1D" + text("own") + "\1\2" + text("x") + text("yy") + values + "\xFF";
+  rdb::append_little(file, rdb::crc64(file), 8);
+  const std::vector<std::string> whole = {"0 listpack -1 -1 12 12", "0 array -1 -1 12 12",
+                                          "0 own -1 -1 24 24", "end, 0 bytes behind it"};
+  for (size_t part = 1; part <= file.size(); ++part) CHECK(read(file, part) == whole);
+  for (size_t size = 0; size < file.size(); ++size) {
+    CHECK(read(file.substr(0, size), 5).back().starts_with("error: "));
+  }
+  ByteInput input{std::string_view(file)};
+  DumpReader reader(input, true);
+  for (int i = 0; i < 2; ++i) {
+    REQUIRE(reader.next());
+    CHECK(rdb::ValueType{reader.key().rdb_type} == rdb::ValueType::hash);
+    CHECK(reader.key().bytes == "\2" + text("x") + text("one") + text("yy") + text("2"));
+  }
+  const std::string without_template = "REDIS0015\x20" + text("array") + "\5" + text("one");
+  CHECK(read(without_template, 5).back().starts_with("error: it is damaged"));
+}
+
+TEST_CASE("dump reader: a newer dump is read as far as its types are known", "[rdb]") {
+  const auto lines = [](std::string file, uint64_t damage = 0) {
+    file += '\0' + text("plain") + text("one") + "\xFF";
+    rdb::append_little(file, rdb::crc64(file) ^ damage, 8);
+    return read(file, 3);
+  };
+  const std::string path_hash = "\x17" + text("paths") + "\1" + text("p") + "\1\1f\1v";
+  CHECK(lines("VALKEY081" + path_hash) == std::vector<std::string>{"0 paths -1 -1 8 8",
+                                                                   "0 plain -1 -1 3 4",
+                                                                   "end, 0 bytes behind it"});
+  CHECK(lines("REDIS0016").back().starts_with("end"));
+  CHECK(lines("REDIS0016", 1).back().starts_with("error: it is damaged"));
+  CHECK_THAT(lines("REDIS0015" + path_hash).back(), Catch::Contains("type or opcode 23"));
+  // Valkey's numbers have their own meanings.
+  CHECK_THAT(lines("VALKEY082\x18").back(), Catch::Contains("type or opcode 24"));
+  CHECK_THAT(lines("VALKEY080\xF3").back(), Catch::Contains("SLOT_IMPORT"));
+}
+
 TEST_CASE("dump reader: a dump that ends too early is an error", "[rdb]") {
   const std::string file = dump();
   for (size_t size = 0; size < file.size(); ++size) {

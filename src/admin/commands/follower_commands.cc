@@ -37,6 +37,9 @@ std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
   if (is(name, "capa")) {
     if (is(value, "eof")) session.takes_unknown_lengths = true;
     if (is(value, "psync2")) handshake.knows_psync2 = true;
+    // Redis tells no version, and this means 8.0 or later. Those before 8.8 refuse the snapshot if
+    // the difference matters.
+    if (is(value, "rdb-channel-repl")) handshake.own_dialect = rdb::Dialect::redis_8_8;
   } else if (is(name, "listening-port")) {
     const auto port = command::integer_argument(value);
     if (!port) return std::string(port.error());
@@ -46,7 +49,10 @@ std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
     if (!is_announceable_host(value)) return "ERR REPLCONF ip-address is not a valid host";
     handshake.host = value;
   } else if (is(name, "version")) {
-    handshake.is_valkey_9 = parse_uint64(value.substr(0, value.find('.'))).value_or(0) >= 9;
+    handshake.own_dialect = rdb::dialect_of_server("valkey-" + std::string(value));
+  } else if (is(name, "rdb-for")) {
+    handshake.file_dialect = rdb::dialect_of_server(value);
+    if (!handshake.file_dialect) return "ERR REPLCONF rdb-for takes a name such as redis-7.4";
   } else if (is(name, "rdb-filter-only") && is(value, "functions")) {
     handshake.wants_only_functions = true;
   } else if (!is(name, "rdb-only") && !is(name, "rdb-no-compress") &&
@@ -126,12 +132,18 @@ void handle_sync(NodeContext& context) {
   if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
   if (refuses_unsynced(context)) return;
   Modules& node = context.node();
-  if (node.followers->handshake(session).wants_only_functions) {
+  const FollowerHandshake& handshake = node.followers->handshake(session);
+  if (handshake.wants_only_functions) {
     context.reply().raw(functions_snapshot(node.exec.functions().libraries_if_any()));
     return session.close_after_reply();
   }
-  node.jobs.add(std::make_unique<SnapshotSender>(
-      node.runtime, node.connections, node.exec.exports(), node.exec.functions(), session));
+  // Only Quoris's tools announce a version here, and a backup must suit older releases too. Any
+  // other file has an unknown reader, so it is written as DUMP's payloads are.
+  const rdb::Dialect dialect = handshake.file_dialect.value_or(
+      handshake.own_dialect ? rdb::Dialect::redis : rdb::Dialect::redis_8_8);
+  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
+                                                 node.exec.exports(), node.exec.functions(),
+                                                 session, dialect));
 }
 
 }  // namespace quoris::server

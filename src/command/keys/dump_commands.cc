@@ -98,8 +98,11 @@ void handle_dump(DataContext& context) {
   constexpr size_t kFramingBytes = 32;
   std::string payload;
   if (is_string) payload.reserve(size + kFramingBytes);
-  rdb::append_value(payload, *entry, [&context](size_t count) { context.steps(count); });
-  rdb::append_footer(payload);
+  // The target is unknown, and only this dialect has a version that makes the others refuse it.
+  const auto step = [&context](size_t count) { context.steps(count); };
+  rdb::append_value(payload, *entry, step, rdb::Dialect::redis_8_8);
+  rdb::append_footer(payload,
+                     rdb::is_ambiguous(*entry) ? rdb::kVersionOfRedis88 : rdb::kVersionWritten);
   context.reply().bulk(payload);
 }
 

@@ -18,10 +18,14 @@ constexpr size_t kLargeKeyOverhead = 320;
 
 }  // namespace
 
-unsigned version_bound(const store::Store& store) {
-  if (store.has_needed(store::DataFormat::producers)) return version_for(ValueType::stream_4);
-  if (store.has_needed(store::DataFormat::field_times)) return version_for(ValueType::hash_timed);
-  return kVersionWritten;
+unsigned version_bound(const store::Store& store, Dialect dialect) {
+  using enum store::DataFormat;
+  const auto if_needed = [&store](store::DataFormat format, unsigned version) {
+    return store.has_needed(format) ? version : kVersionWritten;
+  };
+  return std::max({if_needed(producers, version_for(ValueType::stream_4)),
+                   if_needed(field_times, version_for(ValueType::hash_timed)),
+                   if_needed(streams, version_for_short_back_lengths(dialect))});
 }
 
 KeyspaceSnapshot::KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_ms, Spool& spool,
@@ -32,7 +36,7 @@ KeyspaceSnapshot::KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_
       dialect_(dialect),
       scan_(keyspace_.size(), keyspace_.memory(), spool),
       saved_(spool),
-      version_max_(version_bound(store)) {
+      version_max_(version_bound(store, dialect)) {
   spool.count(memory_);
 }
 
@@ -43,7 +47,7 @@ std::optional<unsigned> KeyspaceSnapshot::find_version() {
   constexpr size_t kEntriesPerStep = 128;
   if (version_ >= version_max_ || scan_.is_done()) return version_;
   version_cursor_ = keyspace_.scan(version_cursor_, kEntriesPerStep, [this](store::Entry& entry) {
-    const unsigned needed = version_for(value_type_of(entry));
+    const unsigned needed = version_with(entry, value_type_of(entry));
     if (needed <= version_ || !scan_.is_pending(keyspace_.hashed(entry.key()).hash)) return;
     if (is_included(entry)) version_ = needed;
   });
@@ -111,6 +115,12 @@ bool KeyspaceSnapshot::is_included(const store::Entry& entry) const {
   return !entry.has_field_times() || !store::HashView(entry, now_ms_).is_empty();
 }
 
+unsigned KeyspaceSnapshot::version_with(const store::Entry& entry, ValueType type) const {
+  const unsigned version = std::max(version_, version_for(type));
+  const unsigned raised = version_for_short_back_lengths(dialect_);
+  return raised > version && is_ambiguous(entry) ? raised : version;
+}
+
 void KeyspaceSnapshot::visit(PositionRange range, std::string& out) {
   std::string value;
   const auto hash_of = [this](const store::Entry& entry) {
@@ -120,7 +130,7 @@ void KeyspaceSnapshot::visit(PositionRange range, std::string& out) {
     if (!is_included(entry)) return;
     value.clear();
     std::unique_ptr<ValueEncoder> encoder = begin_value(entry, spool_, value, dialect_);
-    version_ = std::max(version_, version_for(static_cast<ValueType>(value.front())));
+    version_ = version_with(entry, static_cast<ValueType>(value.front()));
     if (encoder == nullptr) return append_key(out, entry.key(), entry.expire_at_ms(), value);
     large_.push_back({.key = std::string(entry.key()),
                       .encoded = Spool::Queue(spool_),

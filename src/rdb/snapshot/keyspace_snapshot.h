@@ -20,6 +20,7 @@
 #include "rdb/snapshot/cell_scan.h"
 #include "rdb/snapshot/spool.h"
 #include "rdb/snapshot/value_encoder.h"
+#include "rdb/value_types.h"
 #include "store/store.h"
 
 namespace quoris::rdb {
@@ -69,6 +70,8 @@ class KeyspaceSnapshot {
   void visit(PositionRange range, std::string& out);
   void save(PositionRange range);
   [[nodiscard]] bool is_included(const store::Entry& entry) const;
+  // Returns the version that the keys seen so far and this one need.
+  [[nodiscard]] unsigned version_with(const store::Entry& entry, ValueType type) const;
   [[nodiscard]] Large* claim(const store::HashedKey& key);
   [[nodiscard]] const store::Entry& entry_of(const Large& large);
   void encode_piece(Large& large, std::string& out);
@@ -92,6 +95,6 @@ class KeyspaceSnapshot {
 };
 
 // Returns an upper bound of the RDB version that the store's keys need, without reading any.
-[[nodiscard]] unsigned version_bound(const store::Store& store);
+[[nodiscard]] unsigned version_bound(const store::Store& store, Dialect dialect);
 
 }  // namespace quoris::rdb

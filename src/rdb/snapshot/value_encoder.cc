@@ -214,7 +214,7 @@ std::unique_ptr<ValueEncoder> begin_value(const store::Entry& entry, Spool& spoo
   }
   const ValueType type = append_type(out, entry, dialect);
   if (store::is_record_type(entry.type())) {
-    return find_type_codec(entry.type())->begin_encoding(entry, spool, out);
+    return find_type_codec(entry.type())->begin_encoding(entry, spool, out, dialect);
   }
   if (type == ValueType::string) {
     append_length(out, entry.string().size());

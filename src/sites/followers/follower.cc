@@ -135,10 +135,10 @@ void Follower::on_started(const JournalAnswer& answer) {
 
 // The reply waits for the complete file, so that it can still be an error.
 void Follower::await_copy() {
-  const bool is_valkey = handshake_.is_valkey_9 && handshake_.identity.empty();
+  // Quoris announces a version of Valkey as well.
+  const auto dialect = handshake_.identity.empty() ? handshake_.own_dialect : std::nullopt;
   if (copy_ == nullptr) {
-    copy_ = parts_.copies.acquire(session_.id(), id_,
-                                  is_valkey ? rdb::Dialect::valkey : rdb::Dialect::redis);
+    copy_ = parts_.copies.acquire(session_.id(), id_, dialect.value_or(rdb::Dialect::redis));
   }
   if (copy_ == nullptr) return advance_after(kFollowerRetryUs);
   if (!copy_->is_ready()) return;

@@ -13,6 +13,7 @@
 
 #include "base/env.h"
 #include "base/weak_self.h"
+#include "rdb/dialect.h"
 #include "sites/followers/follower_reports.h"
 
 namespace quoris::member {
@@ -41,7 +42,8 @@ struct FollowerHandshake {
   bool knows_missing_line = false;  // +MISSING may precede a snapshot
   bool takes_frames = false;        // resp/link_frames.h
   bool wants_only_functions = false;
-  bool is_valkey_9 = false;   // or later
+  std::optional<rdb::Dialect> own_dialect = {};   // as far as its version or capabilities tell
+  std::optional<rdb::Dialect> file_dialect = {};  // that it asks for with SYNC
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends
   std::string name = {};      // see FollowerStatus
 };

@@ -50,6 +50,15 @@ bool may_lock_partitions(const member::Replication& replication) {
          !QUORIS_PLANTED("transactions: an export takes no locks");
 }
 
+// Members of 0.6.0 write only the longer back lengths, and Valkey's types only for a follower.
+rdb::Dialect usable_dialect(const member::Replication* replication,
+                            const SnapshotExport::Options& options) {
+  if (replication == nullptr || replication->supports(topology::Feature::export_dialects))
+    return options.dialect;
+  return options.cut && rdb::is_valkey(options.dialect) ? rdb::Dialect::valkey
+                                                        : rdb::Dialect::redis;
+}
+
 void add_catalog(rdb::FileWriter& file, std::string_view catalog) {
   if (!catalog.empty()) file.add_field(rdb::kCatalogField, catalog);
 }
@@ -122,6 +131,7 @@ void SnapshotExport::begin() {
   const uint16_t count = runtime_.replication() == nullptr ? 1 : runtime_.partitions();
   std::vector<PartitionIndex> partitions;
   for (uint16_t i = 0; i < count; ++i) partitions.push_back(PartitionIndex{i});
+  options_.dialect = usable_dialect(runtime_.replication(), options_);
   const Action for_copy =
       options_.dialect == rdb::Dialect::valkey ? Action::begin_valkey_copy : Action::begin_copy;
   if (options_.cut && count > 1 && !runtime_.upstream().is_active()) return begin_at_cut(for_copy);
@@ -133,7 +143,7 @@ void SnapshotExport::begin() {
 
 void SnapshotExport::begin_under_locks() {
   RemoteRequestWriter writer(RemoteRequestKind::export_step, ForwardedCaller("", ""));
-  writer.word(encode_fields(ExportRequest{.id = id_, .attempt = attempt_}));
+  writer.word(encode_fields(make_request(Action::begin)));
   const uint16_t count = runtime_.partitions();
   runtime_.replication()->requests().submit(
       {.connection = ~raw(options_.client),
@@ -153,7 +163,7 @@ void SnapshotExport::begin_under_locks() {
 }
 
 void SnapshotExport::begin_at_cut(Action action) {
-  take_cut(runtime_, ExportRequest{.action = action, .id = id_, .attempt = attempt_},
+  take_cut(runtime_, make_request(action),
            [this, lifetime = std::weak_ptr(lifetime_)](Result<Cut> cut) {
              if (lifetime.expired()) return;
              if (!cut) return end(cut.error().message);
@@ -240,13 +250,12 @@ void SnapshotExport::on_versions(const Responses& responses) {
     const ExportAnswer& answer = response.answer;
     if (!answer.error.empty()) return retry(answer.error);
     if (!answer.is_last_page) return go_on();
-    version = std::max(version, parse_uint64(answer.keys).value_or(rdb::kNewestOfRedis));
+    version = std::max(version, parse_uint64(answer.keys).value_or(rdb::kVersionOfRedis88));
   }
-  if (options_.dialect == rdb::Dialect::valkey &&
-      version > rdb::version_for(rdb::ValueType::hash_timed)) {
+  if (rdb::is_valkey(options_.dialect) && version > rdb::version_for(rdb::ValueType::hash_timed)) {
     return end("ERR Valkey can't load a stream with idempotent producers (XADD IDMP, XCFGSET)");
   }
-  file_.set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kNewestOfRedis)),
+  file_.set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kVersionOfRedis88)),
                         options_.dialect);
   has_version_ = true;
   go_on();
@@ -290,6 +299,16 @@ std::vector<PartitionIndex> SnapshotExport::one_per_primary() {
   return partitions;
 }
 
+ExportRequest SnapshotExport::make_request(Action action) const {
+  ExportRequest request{.action = action,
+                        .id = id_,
+                        .attempt = attempt_,
+                        .database = unread_.empty() ? DbIndex{0} : unread_.begin()->first,
+                        .page = page_};
+  if (request.is_begin()) request.page = raw(options_.dialect);
+  return request;
+}
+
 void SnapshotExport::request(Action action, const std::vector<PartitionIndex>& partitions,
                              std::function<void(const Responses&)> ended) {
   struct Round {
@@ -302,11 +321,7 @@ void SnapshotExport::request(Action action, const std::vector<PartitionIndex>& p
   const auto round = std::make_shared<Round>(Round{.responses = Responses(partitions.size()),
                                                    .open = partitions.size(),
                                                    .ended = std::move(ended)});
-  const ExportRequest request{.action = action,
-                              .id = id_,
-                              .attempt = attempt_,
-                              .database = unread_.empty() ? DbIndex{0} : unread_.begin()->first,
-                              .page = page_};
+  const ExportRequest request = make_request(action);
   for (size_t i = 0; i < partitions.size(); ++i) {
     submit(request, partitions[i], [this, round, i](Response&& response) {
       round->responses[i] = std::move(response);

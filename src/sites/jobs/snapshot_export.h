@@ -103,6 +103,7 @@ class SnapshotExport {
   void resume_sequencer();
 
   // Sends a request to each partition. `ended` may be empty, and is called outside of turns.
+  [[nodiscard]] ExportRequest make_request(Action action) const;
   void request(Action action, const std::vector<PartitionIndex>& partitions,
                std::function<void(const Responses&)> ended = {});
   void submit(const ExportRequest& request, PartitionIndex partition,

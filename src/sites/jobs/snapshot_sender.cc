@@ -25,11 +25,11 @@ void add_library_code(rdb::FileWriter& file, const script::Libraries* libraries)
 }  // namespace
 
 SnapshotSender::SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
-                               const Functions& functions, Session& session)
+                               const Functions& functions, Session& session, rdb::Dialect dialect)
     : Job(runtime, connections, session),
       functions_(functions),
       mark_(random_hex(runtime.env().rng, kMarkBytes)),
-      export_(runtime, exports, *this, {.client = session.id()}) {}
+      export_(runtime, exports, *this, {.client = session.id(), .dialect = dialect}) {}
 
 SnapshotSender::Demand SnapshotSender::demand() {
   const Session* const session = client();

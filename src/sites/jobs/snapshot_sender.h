@@ -26,7 +26,7 @@ class SnapshotSender final : public Job, private SnapshotExport::Sink {
 
   // REQUIRES: session.takes_unknown_lengths.
   SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
-                 const Functions& functions, Session& session);
+                 const Functions& functions, Session& session, rdb::Dialect dialect);
 
  private:
   [[nodiscard]] Demand demand() override;

@@ -103,6 +103,8 @@ class LinkHolder final : private SourceLink::Taker {
 
   [[nodiscard]] bool is_applying_users() override { return memory_.users.is_applying(); }
 
+  void on_unreadable_snapshot(const std::string& why) override { stop(why); }
+
   void on_ended(const std::string& why) override;
 
   // --- link_holder.cc

@@ -13,6 +13,7 @@
 #include "cluster/topology/client_directory.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/tls_ports.h"
+#include "rdb/dialect.h"
 #include "resp/psync_reply.h"
 #include "resp/reply_writer.h"
 #include "server/exec/command_memory.h"
@@ -104,9 +105,8 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   if (const std::string& host = host_for_source(runtime.values()); !host.empty())
     greetings_.push_back({"REPLCONF", "ip-address", host});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
-  // Valkey writes its snapshot for this version. Without one it has no way to say when fields
-  // expire, and breaks off. Redis answers with an error, which does no harm.
-  greetings_.push_back({"REPLCONF", "version", "9.0.0"});
+  // Valkey writes its snapshot for this version. Redis answers with an error, which does no harm.
+  greetings_.push_back({"REPLCONF", "version", std::string(rdb::kValkeyVersionAnnounced)});
   // No snapshot tells the modules' versions, and the source may have failed over to a newer one.
   greetings_.push_back({"HELLO"});
   stream_ = transport.connect_as(
@@ -123,6 +123,11 @@ void SourceLink::fail(const std::string& why) {
   state_ = State::ended;
   stream_.reset();
   taker_.on_ended(why);
+}
+
+void SourceLink::fail_snapshot(const Error& error) {
+  if (error.code == Errc::unsupported) taker_.on_unreadable_snapshot(error.message);
+  fail(error.message);
 }
 
 void SourceLink::disconnect(const std::string& why) {
@@ -405,7 +410,7 @@ void SourceLink::take_snapshot(std::string_view bytes) {
   if (!staged_) {
     loader_->input().add(bytes, is_all_there());
   } else if (const Status added = staged_->add(bytes, is_all_there()); !added) {
-    return fail(added.error().message);
+    return fail_snapshot(added.error());
   } else if (const auto& sample = staged_->sample(); sample && is_all_there()) {
     if (!taker_.accepts(*sample)) return fail("its snapshot lacks most keys");
     if (!staged_->is_stored())
@@ -433,8 +438,9 @@ void SourceLink::read_keys() {
     }
     const Status read = needs_bytes ? staged_->read_block(loader_->input()) : loader_->advance();
     if (read) continue;
-    return fail(fmt::format("its {}snapshot can't be read: {}", needs_bytes ? "stored " : "",
-                            read.error().message));
+    return fail_snapshot(
+        {read.error().code, fmt::format("its {}snapshot can't be read: {}",
+                                        needs_bytes ? "stored " : "", read.error().message)});
   }
   taker_.end_share();
   if (loader_->has_ended() && is_all_there()) end_snapshot();

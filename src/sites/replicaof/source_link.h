@@ -84,6 +84,8 @@ class SourceLink final : private ConnectHandler {
     // All keys that have come so far were given.
     virtual void end_share() = 0;
 
+    // Precedes on_ended() if another full sync would fail in the same way.
+    virtual void on_unreadable_snapshot(const std::string& why) = 0;
     virtual void on_ended(const std::string& why) = 0;
   };
 
@@ -162,6 +164,7 @@ class SourceLink final : private ConnectHandler {
   void send_psync();
   void end_greeting();
   void fail(const std::string& why);
+  void fail_snapshot(const Error& error);
   void disconnect(const std::string& why);
 
   void take_line(std::string_view line);

@@ -17,6 +17,20 @@ namespace quoris::store {
   return size < 268435455 ? 4 : 5;
 }
 
+// Redis 8.8 and Valkey 9.1 end an element of these sizes with one byte less than older releases do,
+// and either side crashes on the other's form. The longer form begins with a zero.
+[[nodiscard]] constexpr bool has_two_back_lengths(size_t size) {
+  return size == 16383 || size == 2097151 || size == 268435455;
+}
+
+// The shortest string that makes such an element.
+inline constexpr size_t kShortestAmbiguousString = 16378;
+
+[[nodiscard]] constexpr bool is_ambiguous_string(const StringView& element) {
+  constexpr size_t kHeadBytes = 5;
+  return has_two_back_lengths(element.bytes.size() + kHeadBytes);
+}
+
 // With what stands behind it.
 [[nodiscard]] constexpr size_t listpack_integer(int64_t value) {
   const auto within = [value](int bits) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "rdb/dialect.h"
 #include "rdb/file_writer.h"
 #include "rdb/value_types.h"
 #include "resp/refusals.h"
@@ -22,11 +23,11 @@ class Downloader {
   Downloader(Client& source, const ByteSink& sink, const LineSink& print)
       : source_(source), sink_(sink), print_(print), progress_(source.edge().clock) {}
 
-  Download run() {
+  Download run(const DumpTarget& target) {
     result_.is_disconnected = true;
-    result_.status = source_.retry([this](Connection& connection) {
+    result_.status = source_.retry([&](Connection& connection) {
       result_.is_disconnected = false;
-      Status done = request(connection);
+      Status done = request(connection, target);
       if (done) done = receive(connection);
       connection.close("the download has ended");
       return done;
@@ -76,15 +77,21 @@ class Downloader {
   }
 
   // Reads up to the first byte of the file.
-  Status request(Connection& connection) {
+  Status request(Connection& connection, const DumpTarget& target) {
     if (Status loaded = check_loaded(connection); !loaded) return loaded;
     for (const auto& [option, value] : {std::pair{"capa", "eof"}, std::pair{"rdb-only", "1"}}) {
       const Result<resp::Value> reply = connection.ask({"REPLCONF", option, value});
       if (!reply) return disconnection(reply.error());
       if (!resp::error_in(*reply).empty()) return refusal(reply->text);
     }
-    // Valkey sends field TTLs only to version 9. Redis refuses the option, which does no harm.
-    static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));
+    // Redis refuses the option, which does no harm.
+    static_cast<void>(connection.ask({"REPLCONF", "version", rdb::kValkeyVersionAnnounced}));
+    if (!target.server.empty()) {
+      const Result<resp::Value> reply = connection.ask({"REPLCONF", "rdb-for", target.server});
+      if (!reply) return disconnection(reply.error());
+      if (target.is_required && !resp::error_in(*reply).empty())
+        return refusal("only Quoris 0.7.0 or later can write a file for " + target.server);
+    }
     connection.send({"SYNC"});
     return read_header(connection);
   }
@@ -160,12 +167,12 @@ class Downloader {
 }  // namespace
 
 Download download_dump(const Client::Edge& edge, Client::Options source, const ByteSink& sink,
-                       const LineSink& print) {
+                       const LineSink& print, const DumpTarget& target) {
   source.patience_us = 0;  // the sink can't start over
   // A node waits 30 s for a primary before it gives up an export, and says why.
   if (source.silence_us == Client::kSilenceUs) source.silence_us *= 2;
   Client client(edge, std::move(source), [] {});
-  return Downloader(client, sink, print).run();
+  return Downloader(client, sink, print).run(target);
 }
 
 Download receive_dump(Client& client, Connection& connection, const ByteSink& sink,

@@ -23,10 +23,17 @@ struct Download {
   DumpSummary summary;
 };
 
+// The server that is to load a file, as rdb::dialect_of_server() takes it. Empty: Quoris.
+struct DumpTarget {
+  std::string server = {};
+  bool is_required = false;  // the download fails if the source can't write for that server
+};
+
 // Passes the file to `sink` in pieces, and reports progress to `print`.
 // REQUIRES: `source` has one address.
 [[nodiscard]] Download download_dump(const Client::Edge& edge, Client::Options source,
-                                     const ByteSink& sink, const LineSink& print);
+                                     const ByteSink& sink, const LineSink& print,
+                                     const DumpTarget& target = {});
 
 // Does the same for the file that follows +FULLRESYNC on the client's connection, which stays open.
 [[nodiscard]] Download receive_dump(Client& client, Connection& connection, const ByteSink& sink,

@@ -4,7 +4,9 @@
 
 #include <string>
 
+#include "rdb/ambiguous_listpacks.h"
 #include "resp/command_writer.h"
+#include "store/collections/listpack_size.h"
 #include "types/loader/value_commands.h"
 
 namespace quoris::tools {
@@ -76,9 +78,14 @@ class KeyCommands {
 }  // namespace
 
 bool fits_restore(const SourceKey& key) {
-  // Redis uses Valkey's type byte for another format.
-  return key.outline.is_whole && key.outline.type != store::Type::string &&
-         key.rdb_type != raw(rdb::ValueType::hash_valkey);
+  if (!key.outline.is_whole || key.outline.type == store::Type::string) return false;
+  const auto type = static_cast<rdb::ValueType>(key.rdb_type);
+  // Redis and Valkey use these type bytes for different formats, or may come to do so.
+  if (type == rdb::ValueType::hash_valkey || type >= rdb::ValueType::hash_compact_listpack)
+    return false;
+  // The server would accept the other form of a listpack, and crash when it reads the key.
+  return key.outline.size < store::kShortestAmbiguousString ||
+         !rdb::has_ambiguous_listpack(type, key.bytes);
 }
 
 void write_restore(const SourceKey& key, ByteChain& out) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "rdb/dialect.h"
 #include "resp/link_frames.h"
 #include "resp/psync_reply.h"
 #include "tools/backup/source.h"
@@ -145,13 +146,13 @@ class BackupFollower {
   Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) {
     const bool is_for_stream = stream_ == nullptr;
     const bool wants_users = is_for_stream && !options_.is_data_only;
-    // Other servers may refuse these without harm. Valkey sends field TTLs only to version 9.
+    // Other servers may refuse these without harm.
     const auto quoris = connection.ask(
         {"REPLCONF", "quoris", "1", "name", options_.directory, "frames", wants_users ? "1" : "0"});
     if (is_for_stream) frames_.reset();
     if (quoris && quoris->text.starts_with(resp::kFramedIdentity)) frames_.emplace();
     if (quoris && !quoris->text.starts_with("QUORIS"))
-      static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));
+      static_cast<void>(connection.ask({"REPLCONF", "version", rdb::kValkeyVersionAnnounced}));
     const auto allowed = connection.ask({"REPLCONF", "capa", "eof", "capa", "psync2"});
     if (!allowed) return allowed.error();
     if (allowed->text.starts_with("NOPERM")) return Error{Errc::invalid_argument, allowed->text};

@@ -17,6 +17,7 @@ struct ExportOptions {
   std::string path;
   Endpoint server;
   bool overwrites = false;
+  std::string target = {};  // the value of --for
 };
 
 [[nodiscard]] Syntax export_syntax();

@@ -26,6 +26,7 @@ DumpSummary summary_of(const rdb::FileReader& file, uint64_t bytes) {
   return {.bytes = bytes,
           .stream_database = file.stream_database(),
           .major_version = file.major_version(),
+          .rdb_version = file.version(),
           .libraries = {},
           .modules = file.modules_with_data(),
           .indexes = file.index_data()};

@@ -72,6 +72,7 @@ struct DumpSummary {
   uint64_t bytes = 0;            // a log of commands may follow
   uint64_t stream_database = 0;  // see rdb::FileReader
   uint64_t major_version = 0;
+  unsigned rdb_version = 0;
   std::vector<std::string> libraries;
   std::vector<std::string> modules;  // those with data that belongs to no key
   rdb::IndexData indexes = {};

@@ -130,7 +130,7 @@ class FilterEncoder final : public rdb::ValueEncoder {
 }  // namespace
 
 std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry, rdb::Spool& spool,
-                                                  std::string& out) {
+                                                  std::string& out, rdb::Dialect /*dialect*/) {
   const auto& filter = store::record_value<Filter>(entry);
   rdb::ModuleWriter items(out);
   save_filter_head(filter, items);

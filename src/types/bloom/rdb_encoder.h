@@ -9,7 +9,7 @@
 namespace quoris::types::bloom {
 
 [[nodiscard]] std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry,
-                                                                rdb::Spool& spool,
-                                                                std::string& out);
+                                                                rdb::Spool& spool, std::string& out,
+                                                                rdb::Dialect dialect);
 
 }  // namespace quoris::types::bloom

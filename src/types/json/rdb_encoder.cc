@@ -121,7 +121,7 @@ class DocumentEncoder final : public rdb::ValueEncoder {
 }  // namespace
 
 std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry, rdb::Spool& spool,
-                                                  std::string& /*out*/) {
+                                                  std::string& /*out*/, rdb::Dialect /*dialect*/) {
   return std::make_unique<DocumentEncoder>(store::record_value<Document>(entry), spool);
 }
 

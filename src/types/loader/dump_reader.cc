@@ -32,10 +32,25 @@ DumpReader::Found DumpReader::read_next() {
     if (found != Found::key || !key_.library.empty()) return found;
     value_.emplace(key_.rdb_type, input_, options_);
   }
+  if (rdb::refers_to_template(rdb::ValueType{key_.rdb_type})) return read_template_hash();
   if (!value_->advance()) return Found::nothing;
   key_.outline = value_->take_outline();
   key_.bytes = input_.release();
   file_->skip(key_.bytes);
+  value_.reset();
+  return Found::key;
+}
+
+DumpReader::Found DumpReader::read_template_hash() {
+  const auto read = [this](rdb::ByteReader& reader) {
+    expanded_hash_ = file_->hash_templates().expand(rdb::ValueType{key_.rdb_type}, reader);
+  };
+  if (!input_.parse(read)) return Found::nothing;
+  file_->skip(input_.release());
+  key_.rdb_type = raw(rdb::ValueType::hash);
+  key_.outline.type = store::Type::hash;
+  key_.outline.size = expanded_hash_.size();
+  key_.bytes = expanded_hash_;
   value_.reset();
   return Found::key;
 }

@@ -1,7 +1,8 @@
 // DumpReader: an RDB file, key by key, from a file or a connection. Pure.
 //
 // It holds a small value as a whole, and one part of a large one. A caller that wants a large value
-// reads it again with a ValueSplitter, once the outline is known.
+// reads it again with a ValueSplitter, once the outline is known. A hash that refers to a template
+// is always held as a whole, and is returned as a plain hash.
 #pragma once
 
 #include <cstdint>
@@ -56,12 +57,14 @@ class DumpReader {
  private:
   [[nodiscard]] Found read_next();
   [[nodiscard]] Found read_key_header();
+  [[nodiscard]] Found read_template_hash();
 
   ByteInput& input_;
   SplitOptions options_;
   std::optional<rdb::FileReader> file_;
   std::optional<ValueSplitter> value_;
   DumpKey key_;
+  std::string expanded_hash_;
 };
 
 }  // namespace quoris::loader

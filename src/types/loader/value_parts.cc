@@ -103,6 +103,12 @@ void ValueSplitter::begin_value() {
       return read_block(Type::hash, "s");
     case hash_timed_listpack:
       return read_block(Type::hash, "8s");
+    case hash_compact:
+    case hash_compact_listpack:
+      return expect_fields({}, &ValueSplitter::read_compact_hash);
+    case hash_template:
+    case hash_template_listpack:
+      break;  // only DumpReader has the templates
     case stream:
     case stream_2:
     case stream_3:
@@ -257,6 +263,16 @@ void ValueSplitter::read_block(Type type, std::string_view layout) {
 void ValueSplitter::end_block() {
   if (decodes_ && !has_gap_) decode(rdb_type_, in_.held());
   step_ = nullptr;
+}
+
+void ValueSplitter::read_compact_hash() {
+  outline_.type = Type::hash;
+  const auto read = [this](rdb::ByteReader& reader) {
+    rdb::Value value;
+    if (rdb::read_value(raw(rdb_type_), reader, value) != rdb::Verdict::good) return reader.fail();
+    emit({.value = &value});
+  };
+  if (in_.parse(read)) step_ = nullptr;
 }
 
 void ValueSplitter::read_items(Type type, std::string_view layout, std::string_view prefix) {

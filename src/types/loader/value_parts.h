@@ -2,7 +2,7 @@
 //
 // A collection is cut between its elements, and rdb::read_value() decodes each part as a value
 // of its own. Strings and the bits of Bloom filters come as runs of bytes. An element, a JSON
-// document and the consumer groups of a stream are never cut.
+// document, a compact hash and the consumer groups of a stream are never cut.
 #pragma once
 
 #include <cstdint>
@@ -91,6 +91,7 @@ class ValueSplitter {
   rdb::Verdict decode(rdb::ValueType type, std::string_view bytes);
   void read_block(Type type, std::string_view layout);
   void end_block();
+  void read_compact_hash();
   void read_items(Type type, std::string_view layout, std::string_view prefix = {});
   void read_item_count();
   void begin_part();

@@ -39,7 +39,8 @@ StreamSpans::Piece* piece_with(StreamSpans& pieces, store::StreamId id) {
 }
 
 // A node is a block, unless a rollback has divided the entries into other blocks.
-void encode_stream_node(const store::Entry& entry, StreamSpan& span, std::string& out) {
+void encode_stream_node(Dialect dialect, const store::Entry& entry, StreamSpan& span,
+                        std::string& out) {
   const store::StreamValue& stream = store::stream_in(entry);
   const store::StreamBlock& block =
       *std::ranges::upper_bound(stream.blocks(), span.after, {}, &store::StreamBlock::last);
@@ -50,7 +51,7 @@ void encode_stream_node(const store::Entry& entry, StreamSpan& span, std::string
                    entries.push_back(one);
                    return --span.entries > span.nodes;
                  });
-  append_stream_node(out, block, entries.front().id, entries);
+  append_stream_node(out, block, entries.front().id, entries, dialect);
   span.after = entries.back().id;
 }
 
@@ -151,8 +152,8 @@ class StreamGroupEncoder {
 
 class StreamEncoder final : public ValueEncoder {
  public:
-  StreamEncoder(const store::StreamValue& stream, Spool& spool)
-      : entries_(spool, &encode_stream_node), producers_(spool) {
+  StreamEncoder(const store::StreamValue& stream, Spool& spool, Dialect dialect)
+      : entries_(spool, std::bind_front(&encode_stream_node, dialect)), producers_(spool) {
     const size_t nodes = units_per_piece(stream.blocks().size(), stream.memory(), spool);
     StreamSpan span;
     for (const store::StreamBlock& block : stream.blocks()) {
@@ -244,9 +245,9 @@ class StreamEncoder final : public ValueEncoder {
 }  // namespace
 
 std::unique_ptr<ValueEncoder> begin_stream(const store::Entry& entry, Spool& spool,
-                                           std::string& out) {
+                                           std::string& out, Dialect dialect) {
   append_length(out, store::stream_in(entry).blocks().size());
-  return std::make_unique<StreamEncoder>(store::stream_in(entry), spool);
+  return std::make_unique<StreamEncoder>(store::stream_in(entry), spool, dialect);
 }
 
 }  // namespace quoris::rdb

@@ -16,6 +16,7 @@
 
 #include "base/breath.h"
 #include "rdb/byte_reader.h"
+#include "rdb/dialect.h"
 #include "rdb/value_types.h"
 #include "types/stream/value/stream_value.h"
 
@@ -41,9 +42,12 @@ inline constexpr uint64_t kNamesOfNode = 2;
 // producer state: that needs stream_4 of Redis 8.6.
 [[nodiscard]] ValueType stream_type_of(const store::StreamValue& stream);
 
+// Returns true if a field or value has a length for which the dialects differ.
+[[nodiscard]] bool has_ambiguous_string(const store::StreamValue& stream);
+
 // The value as stream_type_of() says. `step` is called now and then with the number of entries that
 // were written.
 void append_stream(std::string& out, const store::StreamValue& stream,
-                   const std::function<void(size_t)>& step);
+                   const std::function<void(size_t)>& step, Dialect dialect = Dialect::redis);
 
 }  // namespace quoris::rdb

@@ -15,7 +15,7 @@ namespace quoris::rdb {
 
 // REQUIRES: the first entry is in `block`, and its id is at least `base`.
 void append_stream_node(std::string& out, const store::StreamBlock& block, store::StreamId base,
-                        std::span<const store::StreamEntry> entries);
+                        std::span<const store::StreamEntry> entries, Dialect dialect);
 // Ends with the number of groups.
 void append_stream_state(std::string& out, const store::StreamValue& stream);
 // Ends with the number of pending entries.
@@ -31,6 +31,6 @@ void append_producers(std::string& out, const store::StreamProducers& producers,
 
 // Writes the parts piece by piece. See TypeCodec::begin_encoding.
 [[nodiscard]] std::unique_ptr<ValueEncoder> begin_stream(const store::Entry& entry, Spool& spool,
-                                                         std::string& out);
+                                                         std::string& out, Dialect dialect);
 
 }  // namespace quoris::rdb

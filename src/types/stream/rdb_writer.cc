@@ -30,6 +30,8 @@ char* put_big_endian(char* out, uint64_t number, size_t size) {
 // A listpack: each element with its size behind it.
 class ListpackWriter {
  public:
+  explicit ListpackWriter(Dialect dialect) : is_short_(has_short_back_lengths(dialect)) {}
+
   void add(const StringView& element) {
     constexpr size_t kAroundMax = 9 + 5;  // the longest head and back length
     const size_t needed = size_ + element.bytes.size() + kAroundMax;
@@ -88,9 +90,10 @@ class ListpackWriter {
   }
 
   // Seven bits to a byte, the highest first; all but the first are marked.
-  static char* put_back_length(char* out, size_t size) {
+  char* put_back_length(char* out, size_t size) const {
     constexpr size_t kBits = 7;
-    const size_t bytes = store::listpack_back_length(size);
+    const size_t bytes =
+        store::listpack_back_length(size) - size_t{is_short_ && store::has_two_back_lengths(size)};
     for (size_t i = bytes; i > 0; --i) {
       const size_t bits = size >> (kBits * (i - 1)) & 0x7F;
       *out++ = static_cast<char>(i == bytes ? bits : bits | 0x80);
@@ -98,6 +101,7 @@ class ListpackWriter {
     return out;
   }
 
+  bool is_short_;
   std::string bytes_;
   size_t size_ = 0;  // the part of bytes_ that is in use
   size_t count_ = 0;
@@ -134,8 +138,8 @@ void append_entry(ListpackWriter& node, StreamId base, const StreamEntry& entry,
 }  // namespace
 
 void append_stream_node(std::string& out, const store::StreamBlock& block, StreamId base,
-                        std::span<const StreamEntry> entries) {
-  ListpackWriter node;
+                        std::span<const StreamEntry> entries, Dialect dialect) {
+  ListpackWriter node(dialect);
   const store::StreamBlock::Reader reader(block);
   node.add_number(entries.size());
   node.add_number(0);  // that were erased
@@ -206,15 +210,29 @@ ValueType stream_type_of(const StreamValue& stream) {
   return stream.producers() == nullptr ? ValueType::stream_2 : ValueType::stream_4;
 }
 
+bool has_ambiguous_string(const StreamValue& stream) {
+  return std::ranges::any_of(stream.blocks(), [](const store::StreamBlock& block) {
+    if (block.memory() < store::kShortestAmbiguousString) return false;
+    bool is_found = false;
+    const auto check = [&is_found](const auto&... strings) {
+      is_found = is_found || (store::is_ambiguous_string(strings) || ...);
+    };
+    store::StreamBlock::Reader reader(block);
+    reader.for_each_name(check);
+    for (StreamEntry entry; !is_found && reader.next(entry);) entry.for_each(check);
+    return is_found;
+  });
+}
+
 void append_stream(std::string& out, const StreamValue& stream,
-                   const std::function<void(size_t)>& step) {
+                   const std::function<void(size_t)>& step, Dialect dialect) {
   append_length(out, stream.blocks().size());
   std::vector<StreamEntry> entries;
   for (const store::StreamBlock& block : stream.blocks()) {
     entries.resize(block.count());
     store::StreamBlock::Reader reader(block);
     for (StreamEntry& entry : entries) reader.next(entry);
-    append_stream_node(out, block, block.base(), entries);
+    append_stream_node(out, block, block.base(), entries, dialect);
     step(block.count());
   }
   append_stream_state(out, stream);

@@ -30,8 +30,13 @@ ValueType rdb_type_of(const store::Entry& entry) {
   return rdb::stream_type_of(store::stream_in(entry));
 }
 
-void save(const store::Entry& entry, std::string& out, const rdb::SaveStep& step) {
-  rdb::append_stream(out, store::stream_in(entry), step);
+void save(const store::Entry& entry, std::string& out, const rdb::SaveStep& step,
+          rdb::Dialect dialect) {
+  rdb::append_stream(out, store::stream_in(entry), step, dialect);
+}
+
+bool is_ambiguous(const store::Entry& entry) {
+  return rdb::has_ambiguous_string(store::stream_in(entry));
 }
 
 void render_stream(const store::Entry& entry, Breath& breath, CommandSink& out) {
@@ -71,7 +76,11 @@ constexpr TypeModule kStreamModule = {
              .render_change = &write_stream_change},
     .commands = {.rows = &command::stream_command_rows,
                  .translate = &command::translate_stream_command},
-    .rdb = {.native = {.types = kRdbTypes, .load = &load, .type_of = &rdb_type_of, .save = &save},
+    .rdb = {.native = {.types = kRdbTypes,
+                       .load = &load,
+                       .type_of = &rdb_type_of,
+                       .save = &save,
+                       .is_ambiguous = &is_ambiguous},
             .begin_encoding = &rdb::begin_stream},
     .http = {.command = "XRANGE", .arguments = {"-", "+"}},
 };

@@ -40,7 +40,9 @@ struct ExportRequest {
   uint64_t id = 0;       // random, and the same in all requests of an export
   uint32_t attempt = 0;  // a `begin` with a higher one replaces the export's snapshots
   DbIndex database{0};
-  uint64_t page = 0;  // counts the pages of this database in this partition, from 0
+  // Counts the pages of this database in this partition, from 0. In a `begin` it is an
+  // rdb::Dialect, which 0.6.0 ignores.
+  uint64_t page = 0;
 
   static constexpr FieldList<&ExportRequest::action, &ExportRequest::id, &ExportRequest::attempt,
                              &ExportRequest::database, &ExportRequest::page>

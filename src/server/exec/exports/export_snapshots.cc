@@ -22,6 +22,11 @@ constexpr size_t kExportFreedAtOnce = 2048;
 // With many partitions the extents are short, and each read loads a whole block.
 constexpr size_t kExportSpillBlockBytes = size_t{32} << 10;
 
+rdb::Dialect dialect_of(const ExportRequest& begin) {
+  if (begin.action == ExportRequest::Action::begin_valkey_copy) return rdb::Dialect::valkey;
+  return static_cast<rdb::Dialect>(begin.page);
+}
+
 }  // namespace
 
 ExportSnapshots::ExportSnapshots(const Env& env, store::Store& store, const ExportRequest& request,
@@ -30,8 +35,7 @@ ExportSnapshots::ExportSnapshots(const Env& env, store::Store& store, const Expo
       store_(store),
       id_(request.id),
       attempt_(request.attempt),
-      dialect_(request.action == ExportRequest::Action::begin_valkey_copy ? rdb::Dialect::valkey
-                                                                          : rdb::Dialect::redis),
+      dialect_(dialect_of(request)),
       used_ns_(env.clock.monotonic_ns()),
       slice_end_cpu_ns_(env.clock.thread_cpu_ns()),
       page_end_ns_(used_ns_),
