@@ -382,9 +382,6 @@ inline constexpr std::string_view kLastIdOfGroup =
 inline constexpr std::string_view kNewIdWithoutGroup =
     "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> "
     "option.";
-inline constexpr std::string_view kGroupIsGone =
-    "NOGROUP the consumer group this client was blocked on no longer exists";
-inline constexpr std::string_view kStreamIsGone = "UNBLOCKED the stream key no longer exists";
 inline constexpr std::string_view kGroupExists = "BUSYGROUP Consumer Group name already exists";
 inline constexpr std::string_view kBadEntriesRead =
     "ERR value for ENTRIESREAD must be positive or -1";

@@ -104,16 +104,16 @@ Parsed<ReadRequest> parse_read(DataContext& context, bool is_group) {
   return request;
 }
 
-// Once it has waited, what is no stream any more counts as gone.
+// A blocked XREAD keeps waiting if its key gets another type, but a blocked XREADGROUP fails.
 std::string check_read_key(DataContext& context, const ReadRequest& request, std::string_view key,
                            const store::Entry*& entry) {
-  const bool is_other = entry != nullptr && entry->type() != store::Type::stream;
-  if (is_other && !context.runs_again()) return std::string(errors::kWrongType);
-  if (is_other) entry = nullptr;
+  if (entry != nullptr && entry->type() != store::Type::stream) {
+    if (request.has_group || !context.runs_again()) return std::string(errors::kWrongType);
+    entry = nullptr;
+  }
   if (!request.has_group) return {};
   if (entry != nullptr && store::stream_in(*entry).find_group(request.group) != nullptr) return {};
-  if (!context.runs_again()) return errors::no_group_to_read(key, request.group);
-  return std::string(entry == nullptr ? errors::kStreamIsGone : errors::kGroupIsGone);
+  return errors::no_group_to_read(key, request.group);
 }
 
 Parsed<ReadStream> parse_read_id(const ReadRequest& request, std::string_view word,
