@@ -55,6 +55,9 @@ struct Notification {
     // Permits to pop (src/routing/blocking/protocol.h).
     turn_report = 64,
     turn_offer = 65,
+    // Leases of wait registrations (src/routing/blocking/protocol.h).
+    wait_check = 66,
+    wait_notice = 67,
     // See src/routing/search/protocol.h.
     search_job = 80,
     // Asks for bytes of the node's disk backlog.

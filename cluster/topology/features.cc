@@ -22,6 +22,7 @@ constexpr auto kGates = std::to_array<FeatureGate>({
     {.feature = Feature::split_on_request, .since = "0.7.0"},
     {.feature = Feature::durable_default, .since = "0.7.0"},
     {.feature = Feature::strict_by_default, .since = "0.7.0"},
+    {.feature = Feature::wait_leases, .since = "0.7.0"},
     {.feature = Feature::locked_exports, .since = "0.7.0"},
     {.feature = Feature::export_dialects, .since = "0.7.0"},
     {.feature = Feature::adopted_users, .since = "0.7.0"},

@@ -31,6 +31,7 @@ enum class Feature : uint8_t {
   split_on_request,     // a map without `auto-split` means `no`
   durable_default,      // a member defaults to `appendfsync always`, and reports a weaker policy
   strict_by_default,    // `strict-order auto` takes effect, and primaries serve runs of reads
+  wait_leases,          // a primary keeps wait registrations while their node checks them
   locked_exports,       // the sequencer begins the snapshots of an export
   export_dialects,      // a primary writes a snapshot in the dialect that the request names
   kill_by_user,         // a member closes a user's connections for another member

@@ -147,7 +147,13 @@ void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
     store::KeyWaiters* const waiters = exec_.listeners().waiters;
     if (waiters == nullptr) return;
-    if (mutation.kind != store::MutationKind::flush) waiters->key_filled(mutation.db, mutation.key);
+    if (mutation.kind == store::MutationKind::flush) {
+      waiters->dbs_swapped(mutation.db, mutation.db);
+    } else if (mutation.kind == store::MutationKind::swap) {
+      waiters->dbs_swapped(mutation.db, mutation.other_db);
+    } else {
+      waiters->key_filled(mutation.db, mutation.key);
+    }
   }
 }
 

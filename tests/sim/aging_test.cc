@@ -48,7 +48,7 @@ TEST_CASE("aging: a full table of waits loses no wake-up, and keeps only live wa
   const std::string key = bench.far_key();
   bench.ask(bench.beside, fmt::format("BLPOP {0}a {0}b {0}c {0}d {0}e 0.001", "{" + key + "}"));
   CHECK(size_of(bench, 1, "wait_registrations") == 2);  // one key, and the overflow
-  for (const uint64_t seconds : {0, 0, 10}) {
+  for (const uint64_t seconds : {0, 0, 15}) {
     bench.ask(bench.waiter, "BLPOP " + key + " 0");
     bench.run(seconds * kUsPerSecond);
     bench.ask(bench.elsewhere, "RPUSH " + key + " job");

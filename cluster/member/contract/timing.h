@@ -212,8 +212,8 @@ struct Timing {
   uint64_t fsync_poll_interval_us = 10'000;
   // The polling interval of a command that waits until all replicas are in sync.
   uint64_t wait_poll_interval_us = 20'000;
-  // The interval at which blocked clients poll their keys. A shorter one recovers from a lost
-  // notification sooner, but causes more requests during long waits.
+  // The interval at which a node with blocked clients checks its leases at the primaries. A shorter
+  // one recovers from a lost notification sooner, but causes more messages during long waits.
   uint64_t blocked_poll_interval_us = 1'000'000;
   // The polling interval of XREADGROUP with CLAIM. It matches Redis with the default `hz`.
   uint64_t claim_poll_interval_us = 100'000;

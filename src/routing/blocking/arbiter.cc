@@ -154,7 +154,13 @@ PermitArbiter::Entry* PermitArbiter::find_or_add(const PermitQueue& queue, NodeN
     return nullptr;
   }
   bytes_ = bytes;
+  ++counts_[node];
   return &queues_[queue].emplace_back(Entry{.node = node, .first = first});
+}
+
+void PermitArbiter::note_erased(const PermitQueue& queue, NodeNumber node) {
+  bytes_ -= permit_entry_bytes(queue);
+  if (--counts_[node] == 0) counts_.erase(node);
 }
 
 void PermitArbiter::join(const PermitQueue& queue, NodeNumber node, uint64_t ticket,
@@ -169,7 +175,7 @@ void PermitArbiter::join(const PermitQueue& queue, NodeNumber node, uint64_t tic
   entry->first = std::min(entry->first, arrival);
   // A deferred command joins again with its old arrival, which its node knows already.
   if (arrival == newest_) entry->joined_ticket = ticket;
-  entry->renewed = seconds_;
+  entry->renewed = registrations_.now();
 }
 
 void PermitArbiter::update(const PermitReport& report, Source source) {
@@ -185,7 +191,7 @@ void PermitArbiter::update(const PermitReport& report, Source source) {
     if (entry->joined_ticket >= report.open_ticket) return;
     Entries& entries = *queues_.find(report.queue);
     std::erase_if(entries, [&](const Entry& one) { return one.node == report.node; });
-    bytes_ -= permit_entry_bytes(report.queue);
+    note_erased(report.queue, report.node);
     if (!entries.empty()) return note_permit(report.queue, previous);
     if (window != nullptr && !window->is_open()) windows_.erase(report.queue);
     queues_.erase(report.queue);
@@ -202,7 +208,7 @@ void PermitArbiter::update(const PermitReport& report, Source source) {
   };
   if (has_advanced || (source != Source::notification && is_back())) entry->checks = 0;
   entry->backlog = report.backlog;
-  entry->renewed = seconds_;
+  entry->renewed = registrations_.now();
 }
 
 void PermitArbiter::add_tokens(DbIndex database, std::string_view key,
@@ -256,9 +262,9 @@ void PermitArbiter::send_offers() {
 void PermitArbiter::offer(const PermitQueue& queue, Entries& entries) {
   const DbIndex keyspace = runtime_.database_of(queue.key, queue.database);
   const auto send = [&](NodeNumber node, Arrival first, Arrival last) {
-    shared_.replication().notify(node, {.kind = member::Notification::Kind::turn_offer,
-                                        .subject = {},
-                                        .text = encode_fields(PermitOffer{queue, first, last})});
+    shared_.router().waits().notify(node, {.kind = member::Notification::Kind::turn_offer,
+                                           .subject = {},
+                                           .text = encode_fields(PermitOffer{queue, first, last})});
   };
   if (!shared_.is_led_here(keyspace)) return;
   const size_t front =
@@ -299,14 +305,23 @@ void PermitArbiter::check_offers() {
   }
 }
 
-void PermitArbiter::age(uint64_t ttl_seconds) {
-  ++seconds_;
+void PermitArbiter::age() {
   windows_.erase_if([](const PermitQueue&, PermitWindow& window) { return !window.age(); });
-  const auto is_expired = [&](const Entry& one) { return seconds_ >= one.renewed + ttl_seconds; };
+  const auto may_expire = [&](const auto& one) { return registrations_.may_expire(one.first); };
+  if (std::ranges::none_of(counts_, may_expire)) return;
   queues_.erase_if([&](const PermitQueue& queue, Entries& entries) {
-    bytes_ -= std::erase_if(entries, is_expired) * permit_entry_bytes(queue);
+    std::erase_if(entries, [&](const Entry& one) {
+      if (!registrations_.is_expired(one.node, one.renewed)) return false;
+      note_erased(queue, one.node);
+      return true;
+    });
     return entries.empty();
   });
+}
+
+uint64_t PermitArbiter::entries_of(NodeNumber node) const {
+  const auto count = counts_.find(node);
+  return count == counts_.end() ? 0 : count->second;
 }
 
 bool PermitArbiter::has_entry(const PermitQueue& queue, NodeNumber node) const {

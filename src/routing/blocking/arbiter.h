@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -69,8 +70,10 @@ class PermitArbiter {
   // REQUIRES: no command runs.
   void send_offers();
 
-  // Called once a second. Drops the entries that were not renewed in `ttl_seconds` calls.
-  void age(uint64_t ttl_seconds);
+  // Called once a second, after WaitRegistrations::age().
+  void age();
+
+  [[nodiscard]] uint64_t entries_of(NodeNumber node) const;
 
   [[nodiscard]] bool has_entry(const PermitQueue& queue, NodeNumber node) const;
 
@@ -87,7 +90,7 @@ class PermitArbiter {
     Arrival first = kNoArrival;
     uint64_t joined_ticket = 0;    // of the node's latest first attempt
     uint64_t backlog = 0;          // from its report
-    uint64_t renewed = 0;          // the value of `seconds_`
+    uint64_t renewed = 0;          // WaitRegistrations::now()
     Arrival granted = kNoArrival;  // the `last` of the latest offer, unless `first` has changed
     uint8_t checks = 0;            // how often check_offers() has found its permit unused
     bool is_offered = false;
@@ -107,6 +110,7 @@ class PermitArbiter {
   [[nodiscard]] bool fits_window(DbIndex keyspace, const PermitQueue& queue,
                                  const PermitWindow::Client& client) const;
   [[nodiscard]] std::vector<PermitWindow::Client> granted_in(const PermitQueue& queue) const;
+  void note_erased(const PermitQueue& queue, NodeNumber node);
   void note_permit(const PermitQueue& queue, Arrival arrival);
   void offer(const PermitQueue& queue, Entries& entries);
   void check_offers();
@@ -121,7 +125,7 @@ class PermitArbiter {
   std::set<PermitQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
   Arrival newest_ = kEarliestArrival;
   size_t bytes_ = 0;
-  uint64_t seconds_ = 0;
+  std::map<NodeNumber, uint64_t> counts_;  // of each node's entries; none is 0
   uint64_t places_lost_ = 0;
 };
 

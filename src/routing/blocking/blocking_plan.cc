@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "access/user.h"
 #include "base/assert.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
@@ -24,6 +25,11 @@ namespace {
 // be lost, and a slower pop on a busy queue costs another round trip.
 constexpr int64_t kPopDelayMinMs = 2;
 constexpr int64_t kPopDelayMaxMs = 50;
+
+// With more keys, a retry checks the ACL only for the keys that it names, and XREAD polls several
+// streams with one request.
+constexpr size_t kFewKeysMax = 16;
+constexpr size_t kStreamsPerPollMax = 1'024;
 
 std::string pool_name(const KeyWait& waiter, const Consistency& levels) {
   std::string name = fmt::format("{} {} {}", raw(waiter.db), raw(levels.read), raw(levels.write));
@@ -246,11 +252,12 @@ Step BlockingPlan::retry(const PlanContext& context, Waiter& waiter,
   if (waiter.state() != State::blocked) waiter.enter(State::blocked);
   const bool may_write =
       runtime_.gate().allows(GateAction::retry_blocked) && !runtime_.refuses_writes_of(session_);
-  if (waiter.filled.empty() || session_.is_leaving() || !(may_write || waiter.is_read())) {
+  if (waiter.filled.empty() || session_.is_leaving()) return step::Suspend{&waiter.resume};
+  if (!may_write && !waiter.is_read()) {
+    waits_.retry_later(session_.id());
     return step::Suspend{&waiter.resume};
   }
-  const std::string refusal = exec_.rights().refusal(session_, Rights::Way::direct,
-                                                     *waiter.request.command, waiter.arguments());
+  const std::string refusal = refusal_of(waiter);
   // Refusing the queued clients one by one within a wake-up would recurse.
   if (!refusal.empty() && !was_refused) {
     waiter.enter(State::refused);
@@ -266,8 +273,7 @@ Step BlockingPlan::retry(const PlanContext& context, Waiter& waiter,
     }
     waiter.is_sequenced = !earlier.empty();
   }
-  waiter.asked = std::move(waiter.filled.front());
-  waiter.filled.erase(waiter.filled.begin());
+  const std::vector<std::string> keys = take_keys(waiter);
   if (!refusal.empty()) return serve(fmt::format("-{}\r\n", refusal), true);
   waiter.enter(State::popping);
   session_.blocked().is_taking = true;
@@ -287,12 +293,41 @@ Step BlockingPlan::retry(const PlanContext& context, Waiter& waiter,
     };
   }
   return step::SendPop{
-      Request::of(
-          context.levels, partition, waiter.is_read(),
-          waits_.encode(session_, WaitKeyView{waiter.db, waiter.asked, waiter.type},
-                        has_all_keys ? waiter.arguments() : waiter.arguments_for(waiter.asked),
-                        permit, next_deadline_ms(waiter))),
+      Request::of(context.levels, partition, waiter.is_read(),
+                  waits_.encode(session_, WaitKeyView{waiter.db, waiter.asked, waiter.type},
+                                has_all_keys ? waiter.words : waiter.arguments_for(keys), permit,
+                                next_deadline_ms(waiter))),
       std::move(on_run)};
+}
+
+std::string BlockingPlan::refusal_of(const Waiter& waiter) {
+  if (session_.bound_by == nullptr) return {};
+  const bool may_name_all =
+      waiter.type != store::Type::stream && waiter.spans_partitions(runtime_.partitions());
+  const bool checks_all = may_name_all || waiter.positions.size() <= kFewKeysMax;
+  return exec_.rights().refusal(
+      session_, Rights::Way::direct, *waiter.request.command,
+      checks_all ? waiter.words : waiter.arguments_for({&waiter.filled.front(), 1}));
+}
+
+std::vector<std::string> BlockingPlan::take_keys(Waiter& waiter) {
+  RetryKeys& filled = waiter.filled;
+  const bool polls_many =
+      waiter.is_reader() && filled.is_front_polled() && waiter.positions.size() > kFewKeysMax;
+  waiter.asked = filled.take_front();
+  std::vector<std::string> keys{waiter.asked};
+  while (polls_many && !filled.empty() && keys.size() < kStreamsPerPollMax &&
+         runtime_.database_of(filled.front()) == runtime_.database_of(waiter.asked)) {
+    if (session_.bound_by != nullptr &&
+        !session_.bound_by
+             ->check(*waiter.request.command, waiter.arguments_for({&filled.front(), 1}))
+             .is_allowed()) {
+      break;
+    }
+    keys.push_back(filled.take_front());
+  }
+  waiter.also_asked.assign(keys.begin() + 1, keys.end());
+  return keys;
 }
 
 Step BlockingPlan::on_retry(const PlanContext& context, Waiter& waiter, const Response& response) {
@@ -300,13 +335,18 @@ Step BlockingPlan::on_retry(const PlanContext& context, Waiter& waiter, const Re
   session_.blocked().is_taking = false;
   if (response.outcome == Outcome::uncertain) return serve(response.reply, true);
   BlockingAnswer answer;
-  const bool is_answered =
-      response.outcome == Outcome::done && FieldReader(response.reply).get(answer);
+  FieldReader reader(response.reply);
+  const bool is_answered = response.outcome == Outcome::done && reader.get(answer);
+  if (!is_answered || (answer.waits && lacks_permit(reader))) {
+    waits_.poll_later({waiter.db, waiter.asked, waiter.type});
+    for (const std::string& key : waiter.also_asked)
+      waits_.poll_later({waiter.db, key, waiter.type});
+  }
+  waiter.also_asked = std::vector<std::string>();
   if (answer.waits) delay_ms_ = 0;
   if (is_answered && answer.is_late()) {
     if (!session_.is_leaving()) note_late();
-    std::erase(waiter.filled, waiter.asked);
-    waiter.filled.insert(waiter.filled.begin(), waiter.asked);
+    waiter.filled.add_front(waiter.asked);
   } else if (is_answered && !answer.waits) {
     // As on a single node, a key that has got another type during the wait does not end it.
     const bool needs_one_key = waiter.is_sequenced && answer.reply.starts_with("-WRONGTYPE") &&
@@ -323,7 +363,7 @@ Step BlockingPlan::on_retry(const PlanContext& context, Waiter& waiter, const Re
   }
   const std::optional<UnblockReason> reason = session_.blocked().interruption;
   if (!reason) return retry(context, waiter);
-  if (waiter.last_polls > 0 && is_answered && !session_.is_leaving()) {
+  if (waiter.last_polls > 0 && !waiter.filled.empty() && is_answered && !session_.is_leaving()) {
     --waiter.last_polls;
     return retry(context, waiter);
   }

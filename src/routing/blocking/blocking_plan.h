@@ -63,6 +63,10 @@ class BlockingPlan final : public Plan {
   // `is_first_filled` says whether the keys before the filled one are absent, once that was read.
   [[nodiscard]] Step retry(const PlanContext& context, Waiter& waiter,
                            std::optional<bool> is_first_filled = {});
+  // Returns the ACL's error for the next retry, or nothing.
+  [[nodiscard]] std::string refusal_of(const Waiter& waiter);
+  // Removes the keys of the next retry from the waiter's list, and returns them.
+  [[nodiscard]] std::vector<std::string> take_keys(Waiter& waiter);
   [[nodiscard]] Step on_retry(const PlanContext& context, Waiter& waiter, const Response& response);
   [[nodiscard]] Step serve(std::string reply, bool is_own_error);
 

@@ -1,5 +1,5 @@
-// What nodes tell each other about the order of blocked clients. A *permit* lets a client take a
-// key's next element (docs/internals/notifications.md, "Permits").
+// What nodes tell each other about blocked clients. A *permit* lets a client take a key's next
+// element, and a *lease* keeps a node's waits known at a primary (docs/internals/notifications.md).
 #pragma once
 
 #include <cstdint>
@@ -84,7 +84,8 @@ struct PermitRequest {
       kFields{};
 };
 
-// Follows the BlockingAnswer and the WaitAgain of a first attempt that has to wait.
+// Follows the BlockingAnswer and the WaitAgain of a first attempt that has to wait, and of a retry
+// or poll that lacks a permit.
 struct PermitAnswer {
   Arrival arrival = kNoArrival;
   // Set if the command has not run, because earlier clients are being served from this queue.
@@ -93,6 +94,26 @@ struct PermitAnswer {
 
   static constexpr FieldList<&PermitAnswer::arrival, &PermitAnswer::deferred_in,
                              &PermitAnswer::backlog>
+      kFields{};
+};
+
+// A node with blocked clients renews its lease at a primary, which answers with a WaitStamp.
+struct WaitCheck {
+  NodeNumber node{0};
+  uint64_t queues = 0;  // in which its clients wait, at all primaries
+
+  static constexpr FieldList<&WaitCheck::node, &WaitCheck::queues> kFields{};
+};
+
+// The subject of a `wait_notice`. Its text is a wake-up or an offer, or empty in a check's answer.
+struct WaitStamp {
+  NodeNumber primary{0};
+  BootNumber boot{0};
+  uint64_t generation = 0;  // of the lease; older registrations are about to be dropped
+  uint64_t notices = 0;     // the wake-ups and offers in this generation so far
+
+  static constexpr FieldList<&WaitStamp::primary, &WaitStamp::boot, &WaitStamp::generation,
+                             &WaitStamp::notices>
       kFields{};
 };
 

@@ -3,12 +3,15 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "routing/blocking/fault_points.h"
 #include "routing/shared_data.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -16,6 +19,35 @@
 #include "server/settings/buffer_limits.h"
 
 namespace quoris::server {
+
+namespace {
+
+// The tree nodes of an awaited key that is being polled.
+constexpr size_t kPolledKeyBytes = 192;
+
+member::Notification wake_up_for(DbIndex database, std::string_view key) {
+  return {.kind = member::Notification::Kind::filled,
+          .subject = std::string(key),
+          .text = database == DbIndex{0} ? "" : std::to_string(raw(database))};
+}
+
+// A lease outlasts two checks, even if it was renewed just before age_registrations().
+uint64_t wait_lease_seconds() {
+  return 2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond;
+}
+
+}  // namespace
+
+RemoteWaits::RemoteWaits(Runtime& runtime, Connections& connections, Exec& exec, SharedData& shared,
+                         Router& router)
+    : runtime_(runtime),
+      connections_(connections),
+      exec_(exec),
+      shared_(shared),
+      router_(router),
+      pools_(runtime),
+      registrations_(wait_lease_seconds()),
+      arbiter_(runtime, exec, shared, registrations_) {}
 
 // --- on the client's node -----------------------------------------------------------------------
 
@@ -56,7 +88,11 @@ void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& a
       spans_partitions && (waiter.pool == nullptr || waiter.pool->shared_answer == nullptr);
   if (!spans_partitions || waiter.type == store::Type::stream) {
     waiter.for_each_key([&](std::string_view key) {
-      if (must_poll || woken_ticket(key) >= waiter.ticket) waiter.note_filled(key);
+      if (must_poll) {
+        waiter.filled.add_polled(key, PartitionIndex{raw(runtime_.database_of(key))});
+      } else if (woken_ticket(key) >= waiter.ticket) {
+        waiter.note_filled(key);
+      }
     });
   }
   if (!queue.group.empty()) {
@@ -67,48 +103,26 @@ void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& a
     });
   }
   std::vector<std::string> for_queue;
-  if (!waiter.is_reader()) for_queue.swap(waiter.filled);
+  while (!waiter.is_reader() && !waiter.filled.empty())
+    for_queue.push_back(waiter.filled.take_front());
   const bool reads_from_end = waiter.is_reader() && std::ranges::count(waiter.arguments(), "$") > 0;
-  waits_.block(*this, connections_.clients(), session, std::move(waiter), answer.timeout_ms);
+  waits_.block(*this, connections_.clients(), session, std::move(waiter), answer.timeout_ms,
+               kPolledKeyBytes);
   update_listener();
   if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
-  if (must_poll && queue.type != store::Type::stream) {
-    waits_.at(id).for_each_key([&](std::string_view key) {
-      watch({queue.database, key, queue.type});
-    });
-  }
-  schedule_poll(false);
-  if (!queue.claim.empty()) schedule_poll(true);
+  begin_polls(waits_.at(id), must_poll);
+  if (!queue.claim.empty()) claimers_.insert(id);
+  schedule_claim_poll();
   for (const std::string& key : for_queue) wake_queue(key, queue);
 }
 
 // Registrations name keyspaces of partition 0, so all keys have to be polled again.
 void RemoteWaits::on_fork() {
-  registrations_ = {};
+  registrations_.clear();
   watched_.clear();
   if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
   for (const auto& [id, waiter] : waits_.all())
     waits_.at(id).route_anew(runtime_.key_layout(), runtime_.partitions());
-}
-
-void RemoteWaits::follow_primaries() {
-  const topology::ClusterMap& map = runtime_.cluster()->map();
-  if (std::exchange(map_version_, map.version) == map.version) return;
-  // After a fork, resume() polls all keys.
-  const bool is_comparable =
-      epochs_.size() == map.partitions.size() && epochs_.size() == runtime_.partitions();
-  epochs_.resize(map.partitions.size());
-  std::vector<bool> is_new(epochs_.size());
-  for (size_t i = 0; i < epochs_.size(); ++i) {
-    is_new[i] = std::exchange(epochs_[i], map.partitions[i].epoch) != map.partitions[i].epoch;
-  }
-  if (!is_comparable || std::ranges::count(is_new, true) == 0) return;
-  if (QUORIS_PLANTED("server: a blocked client relies on notifications")) return;
-  // An attempt that is in flight may have registered at the old primary.
-  woken_tickets_.fill(last_ticket_);
-  std::erase_if(watched_,
-                [&](const WaitKey& key) { return is_new[raw(runtime_.database_of(key.name))]; });
-  poll(false, is_new);
 }
 
 void RemoteWaits::fail_all() {
@@ -117,88 +131,6 @@ void RemoteWaits::fail_all() {
     if (waits_.at(session->id()).is_read()) session->blocked().is_taking = false;
     connections_.clients().interrupt(*session, UnblockReason::isolated);
   }
-}
-
-void RemoteWaits::schedule_poll(bool claims_only) {
-  const auto is_polled = [&](const auto& one) {
-    return !claims_only || !one.second.queue.claim.empty();
-  };
-  bool& is_scheduled = is_poll_scheduled_[claims_only ? 1 : 0];
-  if (is_scheduled || std::ranges::none_of(waits_.all(), is_polled)) return;
-  is_scheduled = true;
-  const uint64_t us = claims_only ? member::timing().claim_poll_interval_us
-                                  : member::timing().blocked_poll_interval_us;
-  static_cast<void>(runtime_.env().timers.schedule(us, [this, claims_only, &is_scheduled] {
-    is_scheduled = false;
-    if (!claims_only) watched_.clear();
-    if (claims_only || !QUORIS_PLANTED("server: a blocked client relies on notifications"))
-      poll(claims_only);
-    schedule_poll(claims_only);
-  }));
-}
-
-// Polls all awaited keys. Only a command can detect the new entries of a stream, so there all
-// clients in XREAD retry, all stalled consumers, and the first other consumer of each queue.
-void RemoteWaits::poll(bool claims_only, const std::vector<bool>& only) {
-  std::map<uint64_t, SessionId> polling;
-  for (const auto& [key, waiters] : waits_.index().queues()) {
-    if (!only.empty() && !only[raw(runtime_.database_of(key.name))]) continue;
-    if (serves_in_place()) {
-      if (!claims_only || key.type == store::Type::stream) mark_ready({key.db, key.name, key.type});
-      continue;
-    }
-    if (key.type != store::Type::stream) {
-      if (!claims_only) watch({key.db, key.name, key.type});
-      continue;
-    }
-    const auto add_poll = [&, name = key.name](SessionId id) {
-      Waiter& waiter = waits_.at(id);
-      waiter.note_filled(name);
-      polling.emplace(waiter.ticket, id);
-    };
-    std::map<QueueId, SessionId> pollers;
-    waiters.for_each([&](SessionId id) {
-      const Waiter& waiter = waits_.at(id);
-      if (waiter.queue.claim.empty() ? claims_only
-                                     : runtime_.gate().holds(GateAction::client_write))
-        return;
-      if (connections_.clients().find(id)->is_leaving()) return;
-      if (waiter.is_reader() || waiter.is_stalled) return add_poll(id);
-      pollers.try_emplace(waiter.queue, id);
-    });
-    for (const auto& [queue, id] : pollers) add_poll(id);
-  }
-  for (const auto& [ticket, id] : polling) waits_.at(id).retry();
-}
-
-// The timeout takes effect when these retries have found nothing, or one of them has failed.
-void RemoteWaits::poll_before_timeout(SessionId id) {
-  Waiter& waiter = waits_.at(id);
-  waiter.for_each_key([&waiter](std::string_view key) { waiter.note_filled(key); });
-  waiter.retry();
-  waiter.last_polls = waiter.filled.size();
-}
-
-void RemoteWaits::watch(WaitKeyView key) {
-  if (watched_.contains(key)) return;
-  WaitKey polled{.db = key.db, .name = std::string(key.name), .type = key.type};
-  watched_.insert(polled);
-  Session& session = *connections_.clients().find(waits_.index().next(key)->session);
-  const PartitionIndex partition{raw(runtime_.database_of(key.name))};
-  Request request =
-      Request::of({.read = Level::one, .write = Level::one}, partition, true,
-                  encode(session, key, {}, reporter_.for_poll({key.db, polled.name, key.type})));
-  request.counted.reset();
-  request.is_ordered = false;
-  const auto ended = [this, polled = std::move(polled)](member::Outcome outcome,
-                                                        std::string&& reply) {
-    BlockingAnswer answer;
-    const bool is_answered = outcome == member::Outcome::done && FieldReader(reply).get(answer);
-    if (is_answered && answer.waits) return;
-    watched_.erase(polled);
-    if (is_answered) wake_queue(polled.name, {.database = polled.db, .type = polled.type});
-  };
-  router_.driver().send(session, std::move(request), ended);
 }
 
 std::optional<KeyWaiter> RemoteWaits::next_waiter(WaitKeyView key, const std::string& group,
@@ -211,6 +143,7 @@ std::optional<KeyWaiter> RemoteWaits::next_waiter(WaitKeyView key, const std::st
 // Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
 // has a request in flight retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
+  poll_later({queue.database, key, queue.type});
   if (serves_in_place()) return mark_ready({queue.database, key, queue.type});
   while (const auto next = next_waiter({queue.database, key, queue.type}, queue.group, after)) {
     after = next->ticket;
@@ -237,6 +170,7 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
   note_woken(key);
   std::set<QueueId> queues;
   const auto wake_waiters = [&](const WaitKey& awaited, const WaitQueue& waiters) {
+    unconfirmed_.insert(awaited);
     if (serves_in_place()) return mark_ready({database, key, awaited.type});
     // Only streams have several queues, or XREAD clients.
     if (awaited.type != store::Type::stream) {
@@ -269,7 +203,8 @@ void RemoteWaits::update_stalled(Waiter& waiter, member::Outcome outcome) {
   if (waiter.is_sequenced) stall_transactions_behind(waiter);
   reporter_.report_later(waiter.permit_queue(waiter.asked));
   wake_queue(waiter.asked, waiter.queue, waiter.ticket);
-  for (const std::string& key : waiter.filled) wake_queue(key, waiter.queue, waiter.ticket);
+  waiter.filled.for_each(
+      [&](std::string_view key) { wake_queue(key, waiter.queue, waiter.ticket); });
 }
 
 // Each failure at the sequencer takes seconds, so the clients that may share it retry together.
@@ -292,10 +227,12 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
   if (!waiter.is_reader()) {
     waiter.note_filled(waiter.asked);
     // The command's order is the keys' priority.
-    waiter.for_each_key([&](std::string_view key) {
-      if (std::erase(waiter.filled, key) > 0) keys.emplace_back(key);
-    });
+    for (const auto& awaited : waiter.queues) {
+      if (waiter.filled.contains(awaited->first.name)) keys.push_back(awaited->first.name);
+    }
+    waiter.filled.clear();
     for (const std::string& key : keys) {
+      poll_later({waiter.db, key, waiter.type});
       // A pop at its key's primary has reported the next client itself.
       const PermitQueue served = waiter.permit_queue(key);
       if (waiter.is_sequenced || waiter.is_in_window || key != waiter.asked ||
@@ -322,6 +259,8 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
 
 void RemoteWaits::forget(SessionId id) {
   const Waiter waiter = waits_.take(id);
+  held_.erase(id);
+  claimers_.erase(id);
   if (waiter.pool != nullptr) pools_.unblock(*waiter.pool);
   if (waiter.is_reader()) return;
   if (const auto group = groups_.find(waiter.queue.group); group != groups_.end()) {
@@ -338,13 +277,13 @@ void RemoteWaits::forget(SessionId id) {
       }
     });
   }
-  if (waiter.is_in_flight()) reporter_.report_later(waiter.permit_queue(waiter.asked));
-  for (const std::string& key : waiter.filled) reporter_.report_later(waiter.permit_queue(key));
   // Pass this client's pending wake-ups on to the next client in the queue.
-  const NodeNumber self = runtime_.cluster()->number();
-  if (waiter.is_in_flight()) shared_.notifier().notify_key_ready(self, waiter.db, waiter.asked);
-  for (const std::string& key : waiter.filled)
-    shared_.notifier().notify_key_ready(self, waiter.db, key);
+  const auto pass_on = [&](std::string_view key) {
+    reporter_.report_later(waiter.permit_queue(key));
+    shared_.replication().notify(runtime_.cluster()->number(), wake_up_for(waiter.db, key));
+  };
+  if (waiter.is_in_flight()) pass_on(waiter.asked);
+  waiter.filled.for_each(pass_on);
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
@@ -360,27 +299,66 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
                                      reply.out().size() - size_before);
 }
 
-// --- permits ------------------------------------------------------------------------------------
+// --- notifications ------------------------------------------------------------------------------
 
 void RemoteWaits::receive(const member::Notification& notification) {
-  if (notification.kind == member::Notification::Kind::turn_offer) {
-    if (const auto offer = decode_fields<PermitOffer>(notification.text))
-      reporter_.on_offer(*offer);
-    return;
+  using Kind = member::Notification::Kind;
+  if (notification.kind == Kind::turn_report) {
+    const auto report = decode_fields<PermitReport>(notification.text);
+    if (report && raw(report->queue.database) < runtime_.layout().databases()) {
+      arbiter_.update(*report, PermitArbiter::Source::notification);
+    }
+  } else if (notification.kind == Kind::wait_check) {
+    if (const auto asked = decode_fields<WaitCheck>(notification.text)) on_check(*asked);
+  } else if (notification.kind != Kind::wait_notice) {
+    on_notice(notification);
+  } else if (const auto stamp = decode_fields<WaitStamp>(notification.subject)) {
+    if (notification.text.empty()) return on_checked(*stamp);
+    const auto notice = decode_fields<member::Notification>(notification.text);
+    if (!notice) return;
+    polls_.note_notice(*stamp);
+    on_notice(*notice);
   }
-  const auto report = decode_fields<PermitReport>(notification.text);
-  if (report && raw(report->queue.database) < runtime_.layout().databases()) {
-    arbiter_.update(*report, PermitArbiter::Source::notification);
+}
+
+void RemoteWaits::on_notice(const member::Notification& notification) {
+  if (notification.kind == member::Notification::Kind::filled) {
+    wake(static_cast<DbIndex>(parse_uint64(notification.text).value_or(0)), notification.subject);
+  } else if (const auto offer = decode_fields<PermitOffer>(notification.text)) {
+    reporter_.on_offer(*offer);
   }
 }
 
 void RemoteWaits::flush() {
+  send_polls();
   reporter_.send_reports();
   arbiter_.send_offers();
   update_listener();
 }
 
 // --- on the primary -----------------------------------------------------------------------------
+
+void RemoteWaits::notify(NodeNumber node, const member::Notification& notification) {
+  WaitRegistrations::Lease* const lease = registrations_.lease_of(node);
+  if (lease == nullptr) return shared_.replication().notify(node, notification);
+  ++lease->notices;
+  send_stamped(node, *lease, encode_fields(notification));
+}
+
+void RemoteWaits::on_check(const WaitCheck& check) {
+  const uint64_t entries = arbiter_.entries_of(check.node);
+  send_stamped(check.node, registrations_.renew(check.node, check.queues, entries), {});
+}
+
+void RemoteWaits::send_stamped(NodeNumber node, const WaitRegistrations::Lease& lease,
+                               std::string text) {
+  if (QUORIS_FAULT_POINT(kLostNoticePoint)) return;
+  const member::Member& cluster = *runtime_.cluster();
+  const WaitStamp stamp{cluster.number(), cluster.boot(), lease.generation, lease.notices};
+  shared_.replication().notify(node, {.kind = member::Notification::Kind::wait_notice,
+                                      .subject = encode_fields(stamp),
+                                      .text = std::move(text)});
+}
 
 bool RemoteWaits::serves_in_place() const {
   return runtime_.partitions() == 1 && shared_.is_led_here(DbIndex{0}) &&
@@ -437,11 +415,8 @@ void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
 
 void RemoteWaits::age_registrations() {
   pop_delay_ms_ /= 2;
-  if (QUORIS_PLANTED("age: abandoned waits stay registered")) return;
-  // A registration outlasts two polls, even if it was made just before this call.
-  const uint64_t ttl_seconds = 2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond;
-  registrations_.age(ttl_seconds);
-  arbiter_.age(ttl_seconds);
+  registrations_.age();
+  arbiter_.age();
   update_listener();
 }
 
@@ -467,14 +442,22 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
     if (arbiter_.awaits_offer(database, key, node)) {
       note_interest(node, db, {&key, 1});
     } else {
-      shared_.notifier().notify_key_ready(node, database, key);
+      notify(node, wake_up_for(database, key));
     }
   }
 }
 
-// After SWAPDB, wakes all clients blocked in either database, so that they recheck their keys.
+// After a flush, or after SWAPDB for the keys that didn't fit in the table, other nodes poll.
 void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
-  if (serves_in_place()) poll(false);
+  if (!runtime_.layout().holds_keys(a)) return;
+  if (!QUORIS_PLANTED("waits: a flush is not reported")) registrations_.skip_notice();
+  if (serves_in_place()) {
+    const store::PartitionLayout layout = runtime_.layout();
+    for (const auto& [key, queue] : waits_.index().queues()) {
+      if (key.db == layout.number_of(a) || key.db == layout.number_of(b))
+        exec_.waiting().mark_ready(key);
+    }
+  }
   if (a == b) return;
   for (const DbIndex db : {a, b}) {
     for (const std::string& key : registrations_.keys_in(db)) key_filled(db, key);

@@ -10,9 +10,11 @@
 // The primary of the only partition needs no notification for its own clients. Like a standalone
 // node, it serves them right after the command that fills their key. Only their replies wait.
 //
-// A notification can be lost with a link or a primary, so each queue also polls its key. A poll
-// takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
-// command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
+// A notification can be lost with a link. So this node checks its lease at each primary once a
+// second, and *polls* that primary's keys if it has missed one (remote_waits_polls.cc). It also
+// polls a key once after any wake-up, and then until a poll finds the key empty. A poll takes
+// nothing, so it cannot end as uncertain. Consumers of a stream poll by running their command, and
+// with CLAIM they do so all the time: no primary reports that an entry has become idle.
 // After an attempt at the sequencer, a poll is also what makes a primary remember this node.
 // XREAD with `$` also polls when it times out, because its next call would skip a missed entry.
 //
@@ -29,11 +31,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "base/hash.h"
 #include "base/table_sizes.h"
 #include "cluster/member/notification.h"
 #include "command/table.h"
 #include "routing/blocking/arbiter.h"
+#include "routing/blocking/poll_queue.h"
 #include "routing/blocking/reporter.h"
 #include "routing/blocking/wait_registrations.h"
 #include "routing/blocking/waiter.h"
@@ -51,19 +55,15 @@ class Router;
 class Runtime;
 class SharedData;
 
+// Returns true if a retry or poll had no permit. `rest` stands behind its BlockingAnswer.
+[[nodiscard]] bool lacks_permit(FieldReader& rest);
+
 class RemoteWaits final : public store::KeyWaiters {
  public:
   using QueueId = Waiter::QueueId;
 
   RemoteWaits(Runtime& runtime, Connections& connections, Exec& exec, SharedData& shared,
-              Router& router)
-      : runtime_(runtime),
-        connections_(connections),
-        exec_(exec),
-        shared_(shared),
-        router_(router),
-        pools_(runtime),
-        arbiter_(runtime, exec, shared, registrations_) {}
+              Router& router);
 
   // --- on the client's node ---------------------------------------------------------------------
   // Handles a primary's notification that the key was filled.
@@ -78,7 +78,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void fail_all();
 
   // Retries the blocked clients that a CLIENT PAUSE has kept from taking elements.
-  void resume() { poll(false); }
+  void resume();
 
   // Routes the blocked commands anew. Call resume() afterwards.
   void on_fork();
@@ -89,17 +89,21 @@ class RemoteWaits final : public store::KeyWaiters {
 
   [[nodiscard]] BlockingKeys blocking_keys() const { return waits_.blocking_keys(); }
 
-  // --- permits ----------------------------------------------------------------------------------
+  // --- notifications ----------------------------------------------------------------------------
   void receive(const member::Notification& notification);
 
-  [[nodiscard]] bool has_work() const { return reporter_.has_work() || arbiter_.has_work(); }
+  [[nodiscard]] bool has_work() const {
+    return reporter_.has_work() || arbiter_.has_work() || polls_.has_work();
+  }
 
-  // Sends the pending reports and offers. REQUIRES: no command runs.
+  // Sends the pending polls, reports and offers. REQUIRES: no command runs.
   void flush();
 
   [[nodiscard]] PermitArbiter& arbiter() { return arbiter_; }
 
   // --- on the primary ---------------------------------------------------------------------------
+  // Sends a wake-up or an offer, and numbers it if the node has a lease.
+  void notify(NodeNumber node, const member::Notification& notification);
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   // Returns true if filling the key would serve a client of this node before the next request.
   [[nodiscard]] bool would_serve(DbIndex database, std::string_view key) const;
@@ -116,7 +120,8 @@ class RemoteWaits final : public store::KeyWaiters {
     tables.add("blocked_commands", waits_.all().size());
     tables.add("blocked_keys", waits_.index().queues().size());
     tables.add("blocked_groups", groups_.size());
-    tables.add("polled_keys", watched_.size());
+    tables.add("polled_keys", watched_.size() + unconfirmed_.size() + polls_.size());
+    tables.add("blocked_claims", claimers_.size());
     tables.add("wait_registrations", registrations_.size());
     tables.add("turn_queues", arbiter_.size());  // a released name
     reporter_.report_tables(tables);
@@ -167,6 +172,12 @@ class RemoteWaits final : public store::KeyWaiters {
   // Notes that the key's next element may not be reported.
   void unwatch(const WaitKey& key) { watched_.erase(key); }
 
+  // Polls the key within a second, if a client awaits it.
+  void poll_later(WaitKeyView key);
+
+  // Makes a client that may not write now try again within a second.
+  void retry_later(SessionId id) { held_.insert(id); }
+
   // As WaitIndex::next(). If a group is named, skips the clients outside it.
   [[nodiscard]] std::optional<KeyWaiter> next_waiter(WaitKeyView key, const std::string& group,
                                                      uint64_t after) const;
@@ -188,9 +199,22 @@ class RemoteWaits final : public store::KeyWaiters {
   void mark_ready(WaitKeyView key);
   void update_listener();
   void stall_transactions_behind(const Waiter& failed);
-  void schedule_poll(bool claims_only);
-  // `only` selects partitions by their index. If it is empty, all are polled.
-  void poll(bool claims_only, const std::vector<bool>& only = {});
+  void on_notice(const member::Notification& notification);
+  void on_check(const WaitCheck& check);
+  void send_stamped(NodeNumber node, const WaitRegistrations::Lease& lease, std::string text);
+
+  // --- polls and checks (remote_waits_polls.cc)
+  [[nodiscard]] NodeNumber primary_of(std::string_view key) const;
+  void begin_polls(const Waiter& waiter, bool must_poll);
+  void schedule_check();
+  void check();
+  void schedule_claim_poll();
+  void on_checked(const WaitStamp& stamp);
+  // Queues a poll for each awaited key of the partitions that are set in `only`; empty: of all.
+  void poll_all(const std::vector<bool>& only = {});
+  void send_polls();
+  void poll(WaitKeyView key, bool claims_only);
+  void send_poll(WaitKeyView key);
   void poll_before_timeout(SessionId id);
 
   Runtime& runtime_;
@@ -206,13 +230,20 @@ class RemoteWaits final : public store::KeyWaiters {
   std::array<uint64_t, 4096> woken_tickets_{};
   // Keys that were polled after their last notification, so their next element will be reported.
   std::set<WaitKey, WaitKeyOrder> watched_;
+  std::set<WaitKey, WaitKeyOrder> unconfirmed_;  // the keys to poll at the next check
+  PollQueue polls_;
+  std::set<SessionId> held_;      // from retry_later()
+  std::set<SessionId> claimers_;  // the clients in XREADGROUP with CLAIM
+  // The newest ticket at the last poll_all(), which misses the clients that have not blocked yet.
+  uint64_t doubted_ticket_ = 0;
   WorkerPools pools_;
   LogIndex map_version_{0};
   std::vector<Epoch> epochs_;  // of the partitions, in that version of the map
   uint64_t last_ticket_ = 0;
   bool is_serving_ = false;
   int64_t pop_delay_ms_ = 0;
-  std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
+  bool is_check_scheduled_ = false;
+  bool is_claim_poll_scheduled_ = false;
   WaitRegistrations registrations_;
   PermitArbiter arbiter_;
   PermitReporter reporter_{runtime_, connections_, shared_, *this};

@@ -175,6 +175,7 @@ void PermitReporter::take_permits(const PermitOffer& offer, const std::vector<Ca
 
 void PermitReporter::on_offer(const PermitOffer& offer) {
   const PermitQueue& queue = offer.queue;
+  waits_.poll_later({queue.database, queue.key, queue.type});
   if (offer.first == kNoArrival) return resume(queue);
   const std::vector<Candidate> waiters = waiters_of(queue);
   const Candidate first = waiters.empty() ? Candidate() : waiters.front();

@@ -49,6 +49,7 @@ std::optional<PermitAnswer> RequestPermit::end(const BlockingAnswer& answer) {
     }
     arbiter_.update(*permit_->report, PermitArbiter::Source::request);
   }
+  if (is_retry_ && obstacle_) return PermitAnswer{.deferred_in = obstacle_};
   if (is_retry_ || !(answer.waits || obstacle_)) return std::nullopt;
   const Arrival arrival =
       permit_->arrival == kNoArrival ? arbiter_.next_arrival() : permit_->arrival;

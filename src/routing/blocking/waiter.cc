@@ -42,10 +42,6 @@ void Waiter::enter(State next) {
   state_ = next;
 }
 
-void Waiter::note_filled(std::string_view key) {
-  if (std::ranges::find(filled, key) == filled.end()) filled.emplace_back(key);
-}
-
 void Waiter::retry() {
   if (!resume) return;
   QUORIS_ASSERT(state_ == State::blocked);

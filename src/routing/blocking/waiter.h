@@ -20,6 +20,7 @@
 
 #include "base/key_layout.h"
 #include "routing/blocking/protocol.h"
+#include "routing/blocking/retry_keys.h"
 #include "routing/blocking/worker_pools.h"
 #include "server/exec/wait_table.h"
 
@@ -74,7 +75,7 @@ class Waiter : public KeyWait {
     return {db, std::string(key), type, queue.group};
   }
 
-  void note_filled(std::string_view key);
+  void note_filled(std::string_view key) { filled.add_filled(key); }
 
   // Makes the plan retry, unless it is doing so already. Never unblocks the client itself.
   void retry();
@@ -90,11 +91,12 @@ class Waiter : public KeyWait {
   QueueId queue;
   Arrival arrival = kEarliestArrival;
   uint32_t count = ReportedWaiter::kAll;  // the most elements that the command takes
-  std::vector<std::string> filled;        // keys to retry, in the order in which they were filled
+  RetryKeys filled;
   std::vector<WaitIndex::Queues::iterator> group_queues;  // in its consumer group's index
   WorkerPools::Pool* pool = nullptr;
-  size_t last_polls = 0;  // the retries that may still follow the timeout
-  std::string asked;      // the key of the latest request
+  size_t last_polls = 0;                // the retries that may still follow the timeout
+  std::string asked;                    // the key of the latest request
+  std::vector<std::string> also_asked;  // the other streams that this request polls
   std::string reply;
   std::function<void()> resume;  // set while the plan of a blocked client is suspended
 

@@ -1,7 +1,6 @@
 #include "routing/messages/notifier.h"
 
 #include "base/field_codec.h"
-#include "base/text.h"
 #include "cluster/member/member.h"
 #include "routing/fsync_reports.h"
 #include "routing/search/search_service.h"
@@ -17,10 +16,6 @@ namespace quoris::server {
 using member::Notification;
 
 namespace {
-
-DbIndex filled_database(const Notification& notification) {
-  return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
-}
 
 void answer_kill_reruns(Runtime& runtime, SharedData& shared, const Notification& question) {
   shared.node_queries().answer(question,
@@ -48,9 +43,10 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::messages_lost:
       return on_pubsub_notification(exec.pubsub(), notification);
     case Notification::Kind::filled:
-      return shared.router().waits().wake(filled_database(notification), notification.subject);
     case Notification::Kind::turn_report:
     case Notification::Kind::turn_offer:
+    case Notification::Kind::wait_check:
+    case Notification::Kind::wait_notice:
       return shared.router().waits().receive(notification);
     case Notification::Kind::search_job:
       return shared.search_service().receive(notification);
@@ -101,12 +97,6 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
 }
 
 }  // namespace
-
-void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
-  const std::string text = database == DbIndex{0} ? "" : std::to_string(raw(database));
-  replication_.notify(
-      node, {.kind = Notification::Kind::filled, .subject = std::string(key), .text = text});
-}
 
 void Notifier::receive(ClusterObserver& observer) {
   for (const Notification& notification : replication_.take_notifications()) {

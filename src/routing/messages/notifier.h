@@ -5,8 +5,6 @@
 // at-most-once guarantee that Redis gives for PUBLISH.
 #pragma once
 
-#include <string_view>
-
 #include "cluster/member/replication.h"
 
 namespace quoris::server {
@@ -39,9 +37,6 @@ class Notifier {
         exec_(exec),
         shared_(shared),
         replication_(replication) {}
-
-  // Called at a key's primary to wake the clients blocked on the key at `node`, which may be local.
-  void notify_key_ready(NodeNumber node, DbIndex database, std::string_view key);
 
   // Handles the notifications received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);

@@ -5,7 +5,6 @@
 // answer brings it.
 #pragma once
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,16 +45,6 @@ struct WaitAgain {
   }
 
   [[nodiscard]] bool is_set() const { return !words.empty() && behind.size() == keys.size(); }
-
-  // Its arguments when `key` has been filled, as views of this and of the key.
-  // REQUIRES: is_set(), and it waits for the key.
-  [[nodiscard]] std::vector<std::string_view> arguments(const std::string& key) const {
-    const auto place = std::ranges::find(keys, key) - keys.begin();
-    std::vector<std::string_view> all(words.begin(), words.end());
-    all.emplace_back(key);
-    all.emplace_back(behind[static_cast<size_t>(place)]);
-    return all;
-  }
 
   [[nodiscard]] size_t memory() const {
     size_t bytes = 0;

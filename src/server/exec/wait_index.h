@@ -50,6 +50,8 @@ class WaitQueue {
  public:
   [[nodiscard]] bool empty() const { return size_ == 0; }
 
+  [[nodiscard]] size_t size() const { return size_; }
+
   // Returns false if the queue has the ticket already.
   bool add(KeyWaiter waiter) {
     const size_t at = position_of(waiter.ticket);
@@ -117,6 +119,9 @@ class WaitQueue {
 class WaitIndex {
  public:
   using Queues = std::map<WaitKey, WaitQueue, WaitKeyOrder>;  // no queue is empty
+
+  // The memory of a queue with its tree node, but without its name and its waiters.
+  static constexpr size_t kQueueBytes = sizeof(Queues::value_type) + 5 * sizeof(void*);
 
   // Returns the key's queue, which stays valid until the waiter is removed from it. Returns nothing
   // if the waiter is in that queue already: a command may repeat a key.

@@ -45,20 +45,22 @@ struct KeyWait {
   std::vector<uint32_t> positions{};  // of the awaited keys among the arguments
   WaitAgain again{};
   std::vector<WaitIndex::Queues::iterator> queues{};  // set by WaitTable
+  // Set by prepare(), so that a retry takes no time in proportion to the number of keys.
+  std::vector<std::string_view> words{};
+  std::vector<uint32_t> sorted_keys{};  // indexes into `again.keys`
 
-  [[nodiscard]] std::vector<std::string_view> arguments() const {
-    std::vector<std::string_view> all;
-    request.arguments(all);
-    return all;
-  }
+  [[nodiscard]] std::vector<std::string_view> arguments() const;
 
-  // The command runs again with the filled key in place of all awaited keys.
-  [[nodiscard]] std::vector<std::string_view> arguments_for(const std::string& key) const {
-    if (again.is_set()) return again.arguments(key);
-    std::vector<std::string_view> all = arguments();
-    for (const uint32_t position : positions) all[position] = key;
-    return all;
-  }
+  // REQUIRES: this object is not moved while `words` is in use.
+  void prepare();
+
+  // Returns the command for a retry with some awaited keys. Only a stream read takes several.
+  // REQUIRES: prepare() was called.
+  [[nodiscard]] std::vector<std::string_view> arguments_for(
+      std::span<const std::string> keys) const;
+
+  // The memory of the command, and of its places in the queues.
+  [[nodiscard]] size_t memory() const;
 
   template <class Visit>
   void for_each_key(const Visit& visit) const {
@@ -77,18 +79,25 @@ struct BlockingKeys {
 template <class Wait>
 class WaitTable {
  public:
+  // `key_bytes` is what the owner may hold for each key that nobody has awaited so far, besides
+  // two copies of its name.
   template <class Owner>
-  void block(Owner& owner, Clients& clients, Session& session, Wait wait, int64_t timeout_ms) {
+  void block(Owner& owner, Clients& clients, Session& session, Wait added, int64_t timeout_ms,
+             size_t key_bytes = 0) {
     const SessionId id = session.id();
+    Wait& wait = waits_.emplace(id, std::move(added)).first->second;
+    wait.prepare();
     wait.queues.reserve(wait.positions.size());
-    wait.for_each_key([&](std::string_view key) {
+    size_t bytes = sizeof(Wait) + wait.memory();
+    for (const uint32_t position : wait.positions) {
+      const std::string_view key = wait.words[position];
+      const size_t known = index_.queues().size();
       const auto queue = index_.add({wait.db, key, wait.type}, {wait.ticket, id});
       if (queue) wait.queues.push_back(*queue);
-    });
-    constexpr size_t kKeyBytes = sizeof(WaitIndex::Queues::value_type) + sizeof(KeyWaiter);
-    const size_t bytes = sizeof(Wait) - sizeof(QueuedCommand) + wait.request.memory() +
-                         wait.again.memory() + wait.positions.size() * kKeyBytes;
-    waits_.emplace(id, std::move(wait));
+      if (index_.queues().size() == known) continue;
+      bytes += WaitIndex::kQueueBytes + key.size();
+      if (key_bytes > 0) bytes += key_bytes + 2 * key.size();
+    }
     const auto end = [&owner, id](auto& reply, auto reason) { owner.end(id, reply, reason); };
     clients.block(session, timeout_ms, end, bytes);
     session.blocked().release = [&owner, id] { owner.forget(id); };

@@ -130,11 +130,10 @@ bool Waiting::serve_waiter(SessionId id, const std::string& ready_key) {
   QUORIS_ASSERT(session != nullptr);
   if (session->is_leaving()) return true;
   const Waiter& waiter = waiters_.at(id);
-  const std::vector<std::string_view> sent = waiter.arguments();
-  const std::vector<std::string_view> arguments = waiter.arguments_for(ready_key);
+  const std::vector<std::string_view> arguments = waiter.arguments_for({&ready_key, 1});
   const bool replied = exec_.dispatcher().run_again(*session, {.command = *waiter.request.command,
                                                                .arguments = arguments,
-                                                               .sent = sent,
+                                                               .sent = waiter.words,
                                                                .spent_ns = waiter.spent_ns});
   if (replied) connections_.clients().unblock(*session, UnblockReason::ready);
   return replied;

@@ -3,7 +3,7 @@
 // A command that waits is kept with its arguments. When a key has been filled, those who wait for
 // it are served after the command (or the EXEC) that filled it, first come first served: each
 // command is run again from its beginning until the key is used up. It sees the filled key in
-// place of every key it waits for, so it takes from that one whatever else is there. Who waits for
+// place of the keys it waits for, so it takes from that one whatever else is there. Who waits for
 // a stream is run again whatever has become of it: it may have to be told that it is gone. A
 // command that is served may fill a key in its turn; keys are gone through in the order in which
 // they were filled. Limits: one command per session, with the memory of its arguments

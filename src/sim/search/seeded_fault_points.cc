@@ -52,6 +52,7 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
   // These fire only in the runs that favour them. The first causes a resync each time.
   if (name == data::kStalledSendPoint || name == server::kEarlyWindowPoint) return made;
+  if (name == server::kLostNoticePoint) return made;  // the search loses them with their links
   if (name == search::kStalledBuildPoint || name == search::kStalledLinkingPoint) return made;
   if (made.rng.chance(is_disruptive(name) ? kDisruptivePermille : kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
