@@ -41,6 +41,10 @@ void Requests::note_answered(Ticket split_read) {
 
 void Requests::close(Ticket ticket) { replicator_.connection_order().close(ticket); }
 
+void Requests::resume_lane(uint64_t connection, bool may_run) {
+  replicator_.connection_order().resume_lane(connection, may_run);
+}
+
 void Requests::fail_held(uint64_t connection, Held which) {
   replicator_.connection_order().fail_held(connection, which);
 }

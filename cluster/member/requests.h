@@ -114,6 +114,10 @@ class Requests {
   // Replaces settle_later() for all commands of the segment. Either `ended` gets `done`, or the
   // segment expands. It must stay alive until then.
   void settle_segment(Command&& summary, Segment& segment, const RunResult& result, Ended&& ended);
+  // If a failover has undone an entry that may block, it gets `redirected`, and all later work of
+  // its connection waits without a timeout. The server runs the command under another connection
+  // id, and then calls this. The later work then runs as new, or is refused.
+  void resume_lane(uint64_t connection, bool may_run);
 
   // Runs the command of a blocked client at once, even ahead of requests that wait for buffer
   // space. Returns nothing if the caller must submit() it. Otherwise settle_later() must be called

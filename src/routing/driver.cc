@@ -133,6 +133,17 @@ void Driver::begin_writes(Session& session, uint32_t writes) {
   if (acknowledged.map == LogIndex{0}) acknowledged.map = runtime_.cluster()->map().version;
 }
 
+// The writes behind a lost pop are not in flight while that pop blocks.
+bool Driver::has_open_writes() const {
+  size_t suspended = 0;
+  for (const SessionId id : apart_) {
+    Session* const session = connections_.clients().find(id);
+    if (session != nullptr && session->is_blocked() && !session->blocked().is_taking)
+      suspended += session->open_writes;
+  }
+  return open_writes_ > suspended;
+}
+
 void Driver::end_all(SessionId id, const SegmentJournal& journal, uint64_t began_ns) {
   const uint64_t took_ns = elapsed_ns(began_ns);
   for (size_t i = 0; i < journal.entries().size(); ++i) {
@@ -344,6 +355,12 @@ struct Driver::Run {
   bool is_slot_open = true;
   bool is_message = false;
   bool holds_connection = false;
+  bool is_apart = false;
+  ReplyCallback on_reply = {};  // if it is apart, until it replies or blocks
+
+  [[nodiscard]] uint64_t connection() const {
+    return is_apart ? ~raw(slot.session) : raw(slot.session);
+  }
 
   // --- its record
   Recording::Kind recorded = Recording::Kind::none;
@@ -381,6 +398,18 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
   if (holds) run->ticket = requests().open(raw(session.id()), {.kind = Work::plan});
   take_step(run, session, std::move(first));
   if (holds) pause_until(session, Work::plan);
+}
+
+void Driver::run_apart(Session& session, std::unique_ptr<Plan> plan, Consistency levels,
+                       ReplyCallback on_reply) {
+  apart_.insert(session.id());
+  const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
+                                             .slot = {.session = session.id()},
+                                             .levels = levels,
+                                             .is_slot_open = false,
+                                             .is_apart = true,
+                                             .on_reply = std::move(on_reply)});
+  take_step(run, session, run->plan->start(context_of(*run, session)));
 }
 
 PlanContext Driver::context_of(const Run& run, const Session& session) const {
@@ -436,6 +465,7 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
       send_pop(run, session, std::move(pop->request));
     }
   } else if (std::holds_alternative<step::Block>(next)) {
+    run->on_reply = nullptr;
     fill_slot(*run, {});
     resume(run, {});
   } else if (std::holds_alternative<step::AwaitWrites>(next)) {
@@ -515,6 +545,7 @@ void Driver::await_writes(const RunPtr& run, Session& session) {
 }
 
 void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
+  request.is_ordered = !run->is_apart;
   if (!request.command.is_read) {
     if (run->is_slot_open) request.command.order.rank = run->rank;
     cancel_on_hang_up(run, request.command.partition, 0);
@@ -528,7 +559,7 @@ void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
 
 bool Driver::pop_in_place(const RunPtr& run, Session& session, step::SendPop& pop) {
   member::Command& command = pop.request.command;
-  command.connection = raw(session.id());
+  command.connection = run->connection();
   Response response;
   const std::optional<member::LocalRun> ran = requests().run_woken(command, response.reply);
   if (!ran) return false;
@@ -559,7 +590,7 @@ void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint
     const bool is_new = run->is_slot_open && age_us < member::timing().pending_notice_interval_us;
     if (session == nullptr || session->closes_now() ||
         (session->is_leaving() && !session->closing() && !is_new && session->open_slots() <= 1)) {
-      requests().give_up_lane(partition, raw(run->slot.session));
+      requests().give_up_lane(partition, run->connection());
     }
     cancel_on_hang_up(run, partition, age_us);
   };
@@ -595,6 +626,7 @@ void Driver::finish(Run& run, std::string_view reply) {
   if (std::exchange(run.plan, nullptr) == nullptr) return;
   if (run.timeout != TimerId{0}) runtime_.env().timers.cancel(run.timeout);
   if (run.has_failed && reply.starts_with('-')) count_error(reply);
+  if (run.on_reply) std::exchange(run.on_reply, nullptr)(std::string(reply));
   fill_slot(run, reply);
 }
 
@@ -614,7 +646,7 @@ void Driver::fill_slot(Run& run, std::string_view reply) {
 }
 
 void Driver::report_tables(TableSizes& tables) const {
-  tables.add("open_writes", open_writes_);
+  tables.add("open_writes", open_writes_ + apart_.size());
   reply_groups_->report_tables(tables);
 }
 

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -44,6 +45,13 @@ class Driver {
            WriteRank rank = WriteRank::plain, const Recording& recording = {},
            ByteChain&& held = {});
 
+  // Starts a plan that has neither a slot nor a place in its connection's order. `on_reply` is not
+  // called if the plan blocks its client. Call end_apart() when the command has its reply.
+  void run_apart(Session& session, std::unique_ptr<Plan> plan, Consistency levels,
+                 ReplyCallback on_reply);
+
+  void end_apart(SessionId id) { apart_.erase(id); }
+
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
 
@@ -73,10 +81,10 @@ class Driver {
   [[nodiscard]] bool has_work() const { return !next_turn_.empty(); }
 
   // Returns true if a write is in flight, even one whose connection has closed.
+  [[nodiscard]] bool has_open_writes() const;
+
   // Makes the session's next EXEC run nothing, if it still watches keys.
   void spoil_watch(SessionId id);
-
-  [[nodiscard]] bool has_open_writes() const { return open_writes_ > 0; }
 
   // Adds a request to the statistics. `took_ns` is the time until its reply could leave.
   void count(const AskedAt& asked, member::Outcome outcome, uint64_t took_ns);
@@ -145,7 +153,8 @@ class Driver {
   std::unique_ptr<ReplyGroups> reply_groups_;
   std::vector<RunPtr> next_turn_;
   size_t open_writes_ = 0;
-  uint64_t ended_ns_ = 0;  // when elapsed_ns() last read the clock, in turn `ended_turn_`
+  std::set<SessionId> apart_;  // from run_apart()
+  uint64_t ended_ns_ = 0;      // when elapsed_ns() last read the clock, in turn `ended_turn_`
   uint64_t ended_turn_ = 0;
 };
 

@@ -75,6 +75,9 @@ struct Response {
 
 using Responses = std::span<const Response>;
 
+// Takes the reply of a command that has no slot of its own in its connection's output.
+using ReplyCallback = std::function<void(std::string&& reply)>;
+
 // A command that a plan has run itself, so that no node has recorded it yet.
 struct RanCommand {
   QueuedCommand command;

@@ -99,10 +99,7 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
   if (needs_sequencer(policy, spread)) return blocks ? Route::blocking : Route::sequencer;
   if (spread == KeySpread::several_slots || spread == KeySpread::patterns) return Route::cross_slot;
   if (placement.is_moved) return Route::moved;
-  // Even a command that finds data holds its connection: after a failover it may have to block.
-  if (blocks && !QUORIS_PLANTED("segments: a blocking command runs in place")) {
-    return Route::blocking;
-  }
+  if (blocks) return Route::blocking;
   if (const auto local = is_local ? local_route(probe) : std::nullopt) return *local;
   if (placement.is_primary) return Route::in_place;
   return spread == KeySpread::indexed ? Route::split : Route::primary;

@@ -3,6 +3,7 @@
 //
 // The router asks once for each command, except for one that joins a segment or a bundle, and so
 // shares the route of its predecessor. `in_place` is an attempt, which falls back to `primary`.
+// `blocking` becomes `in_place` if this node is the primary and the command finds data.
 // After `barrier` the command is routed anew. The coordinator may still pass a request on to the
 // sequencer, and so may a split read's plan. docs/internals/requests.md, "Routes".
 #pragma once

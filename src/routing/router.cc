@@ -12,7 +12,6 @@
 #include "cluster/topology/features.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
-#include "routing/blocking/blocking_plan.h"
 #include "routing/client_address.h"
 #include "routing/command_order.h"
 #include "routing/interleaved_reads.h"
@@ -200,7 +199,7 @@ Routed Router::route_message(Session& session, const command::Command& command,
   if (segments().is_growing() && in_place_.accepts(call)) {
     const Route chosen = FaultPoints::installed != nullptr ? expected_route(call) : Route::in_place;
     if (in_place_.append(call)) {
-      QUORIS_INVARIANT(chosen == Route::in_place);
+      QUORIS_INVARIANT(chosen == Route::in_place || chosen == Route::blocking);
       return true;
     }
   }
@@ -269,10 +268,7 @@ Route Router::expected_route(const Call& call) { return choose(call, RouteProbe(
     case Route::sequencer:
       return send_whole(route, sequencer(), session, command, arguments, key, reply);
     case Route::blocking:
-      block(session,
-            needs_sequencer(choice.policy, choice.placement.spread) ? sequencer() : partition,
-            command, arguments);
-      break;
+      return run_blocking(choice, call, reply);
     case Route::split:
     case Route::snapshot:
       scatter(route, session, command, arguments);
@@ -366,14 +362,6 @@ Routed Router::route_other(Session& session, const command::Command& command, Ar
   // The command inside TRACE can't wait by itself.
   const bool waits = !session.in_multi() && reader_.look_ahead(session, arguments.subspan(1));
   return waits ? Routed::later : Routed::wraps;
-}
-
-void Router::block(Session& session, PartitionIndex partition, const command::Command& command,
-                   Arguments arguments) {
-  const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
-  driver_.run(session,
-              std::make_unique<BlockingPlan>(parts, session, partition, command, arguments), {},
-              rank_of(session, command));
 }
 
 Route Router::send_whole(Route route, PartitionIndex partition, Session& session,

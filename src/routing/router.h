@@ -53,6 +53,10 @@ class Router final : public CommandRouter {
   [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
   void finish_prefetching() override;
 
+  // Runs a blocking command anew, whose run in place a failover has undone. Then resumes its
+  // connection, and passes the reply to `ended`.
+  void run_lost_pop(SessionId id, const member::Command& pop, ReplyCallback ended);
+
   // Forwards DEBUG OBJECT to the key's primary.
   void debug_object(Session& session, std::string_view key);
 
@@ -131,8 +135,11 @@ class Router final : public CommandRouter {
   [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
                                  const command::Command& command, Arguments arguments,
                                  PlannedKey key, resp::ReplyWriter& reply);
-  void block(Session& session, PartitionIndex partition, const command::Command& command,
-             Arguments arguments);
+  // --- blocking commands (router_blocking.cc)
+  [[nodiscard]] Route run_blocking(const Choice& choice, const Call& call,
+                                   resp::ReplyWriter& reply);
+  void end_lost_pop(SessionId id, std::string&& reply, ReplyCallback&& ended);
+
   void trace_route(Route route);
   void write_error(Route route, const KeyPlacement& placement, const Session& session,
                    const command::Command& command, resp::ReplyWriter& reply);

@@ -33,6 +33,8 @@ struct TypeInfo {
   bool has_waiters = false;
   // Returns true if the consumer group has at least `count` elements to read. Needs `has_waiters`.
   bool (*has_unread)(const Entry& entry, std::string_view group, uint64_t count) = nullptr;
+  // Returns true if a read behind this id, as the client has written it, finds an element.
+  bool (*has_element_after)(const Entry& entry, std::string_view id) = nullptr;
 
   // Returns an empty large value.
   std::unique_ptr<RecordValue> (*create)() = nullptr;

@@ -54,7 +54,9 @@ OrderedWork ConnectionOrder::work_in_partition(const Command& command) const {
   OrderedWork work{.kind = command.runs_script ? Work::script : Work::request,
                    .partition = command.partition,
                    .order = command.order};
-  work.order.is_fence = command.script != 0 && has_returned(command.script);
+  work.order.is_fence =
+      (command.script != 0 && has_returned(command.script)) ||
+      (command.may_block && !QUORIS_PLANTED("segments: other lanes overtake a pop"));
   return work;
 }
 
@@ -270,6 +272,31 @@ void ConnectionOrder::on_parked(const OpenRequest& request) {
   entry.parked_id = request.id;
   connection.open.add({.kind = Work::transaction}, true);
   schedule(connection);
+}
+
+void ConnectionOrder::on_pop_lost(const Command& pop, std::vector<SuspendedRequest>&& later) {
+  Connection& connection = at(pop.connection);
+  QUORIS_ASSERT(connection.lost_pop == 0);
+  connection.lost_pop = pop.ticket;
+  connection.suspended = std::move(later);
+  entry_of(connection, pop.ticket).state = State::redirected;
+  connection.open.add({.kind = Work::transaction}, true);
+  schedule(connection);
+}
+
+void ConnectionOrder::resume_lane(uint64_t connection, bool may_run) {
+  Connection& known = at(connection);
+  const uint64_t ticket = std::exchange(known.lost_pop, 0);
+  std::vector<SuspendedRequest> requests = std::exchange(known.suspended, {});
+  // The rest of the pop's segment shares its ticket.
+  const bool is_shared = !requests.empty() && requests.front().command.ticket == ticket;
+  for (SuspendedRequest& one : requests) one.may_run = one.may_run && may_run;
+  entry_of(known, ticket).state = State::started;
+  known.is_stale = true;
+  schedule(known);
+  if (!may_run) known.failing = member::Held::all;
+  coordinator_->resubmit(std::move(requests));
+  if (!is_shared) close({.connection = connection, .number = ticket});
 }
 
 // --- redirected scripts -------------------------------------------------------------------------
@@ -534,6 +561,7 @@ void ConnectionOrder::on_fork() {
   const HintStore& hints = context_.hint_delivery().hints();
   for (auto& [id, connection] : connections_) {
     fail_held(id, member::Held::all);
+    for (SuspendedRequest& one : connection.suspended) one.may_run = false;
     if (connection.unsettled.empty()) continue;
     // Any of the node's hints may be this connection's.
     for (uint16_t i = 0; i < context_.partitions(); ++i) {

@@ -51,10 +51,12 @@ class ConnectionOrder {
   void await(uint64_t connection, const OrderedWork& work, std::function<void()> wake);
   void fail_held(uint64_t connection, member::Held which);
   void forget(uint64_t connection);
+  void resume_lane(uint64_t connection, bool may_run);
 
   // --- the coordinator
   void on_ended(const Command& command, Outcome outcome);
   void on_parked(const OpenRequest& request);
+  void on_pop_lost(const Command& pop, std::vector<SuspendedRequest>&& later);
   void note_unsettled(uint64_t connection, PartitionIndex partition, WriteRank rank);
 
   // Returns true if a command for one partition has ended as uncertain at the sequencer, and may
@@ -94,7 +96,7 @@ class ConnectionOrder {
     started,
     answered,    // a split read has all its responses
     parked,      // a script waits to be sent to the sequencer
-    redirected,  // its copy is at the sequencer
+    redirected,  // its copy is at the sequencer, or it is a pop that the server runs anew
     ended,
   };
 
@@ -138,6 +140,8 @@ class ConnectionOrder {
     std::map<PartitionIndex, Unsettled> unsettled;
     OrderedWork awaited;  // the connection's next command, if `wake` is set
     std::function<void()> wake;
+    uint64_t lost_pop = 0;                    // the ticket of a pop that the server runs anew
+    std::vector<SuspendedRequest> suspended;  // the requests that followed it in its lane
   };
 
   // Callbacks may add work, so they run after a connection's list has been scanned.

@@ -45,6 +45,14 @@ bool awaits_room(const OpenRequest& request) {
          previous->sent_us <= request.sent_us;
 }
 
+// A retried pop may have to block. So it goes alone: after the earlier requests of its lane have
+// ended, and before any later one is sent.
+bool is_held_by_pop(const OpenRequest& request) {
+  if (request.previous == nullptr) return false;
+  return request.is_retried_pop() || (request.previous->is_retried_pop() &&
+                                      !QUORIS_PLANTED("segments: entries overtake a retried pop"));
+}
+
 OpenRequest* first_of(const Lane* lane) { return lane == nullptr ? nullptr : lane->first; }
 
 template <class Predicate>
@@ -168,6 +176,7 @@ void Coordinator::pump(Lane& lane, uint64_t now_us) {
 }
 
 bool Coordinator::needs_lookup(const OpenRequest& request) const {
+  if (request.is_retried_pop()) return true;
   if (request.attempt == 0 || QUORIS_PLANTED("data: a write is sent twice")) return false;
   // A commit record also has the replies of reads that shared a batch with another client's write.
   return request.command.partition == sequencer_ || has_history(request) || request.is_harmful;
@@ -175,7 +184,7 @@ bool Coordinator::needs_lookup(const OpenRequest& request) const {
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
                            uint64_t now_us) {
-  if (request.is_parked()) return false;
+  if (request.is_parked() || is_held_by_pop(request)) return false;
   if (request.previous != nullptr && request.previous->has_harmful_command()) return false;
   if (request.is_given_up() || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us || awaits_room(request)) return false;
@@ -233,7 +242,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
       }
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
-                           .may_run = request.may_run && !request.is_harmful};
+                           .may_run = request.may_run && !request.is_harmful && !command.may_block};
     }
   }
   if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
@@ -323,6 +332,8 @@ void Coordinator::on_answer(Answer&& answer) {
   if (answer.outcome == Outcome::uncertain) return on_uncertain(*request);
   if (answer.outcome == Outcome::redirected) return park(*request);
   if (answer.outcome == Outcome::unknown) return end(*request, Outcome::refused);
+  if (answer.outcome == Outcome::overtaken && request->is_retried_pop() && suspend_lane(*request))
+    return;
   if (answer.outcome == Outcome::done && !request->waits_in_place()) {
     if (is_answer_lost(*request)) return retry(*request);
     uint64_t& oldest = completed_.try_emplace(request->executor.node, answer.id).first->second;

@@ -31,6 +31,13 @@ using member::Ended;
 // A fault point: replicas are asked for an agreement read without waiting for the primary.
 inline constexpr std::string_view kEarlyAgreementPoint = "data: an agreement read starts early";
 
+// A request that has had no effect, and has left its lane.
+struct SuspendedRequest {
+  Command command;
+  Ended ended;
+  bool may_run = true;
+};
+
 class Coordinator {
  public:
   class Delegate {
@@ -81,6 +88,9 @@ class Coordinator {
 
     // Called when a script was redirected. It waits for redirect() or end_parked().
     virtual void on_parked(const OpenRequest& /*request*/) {}
+
+    // Called when a failover has undone a blocking command. Takes the requests behind it.
+    virtual void on_pop_lost(const Command& /*pop*/, std::vector<SuspendedRequest>&& /*later*/) {}
   };
 
   // `sequencer` is the index under which transactions are submitted.
@@ -172,6 +182,8 @@ class Coordinator {
   // Submits a copy of a parked request to the sequencer. The request ends together with the copy.
   void redirect(uint64_t id);
   void end_parked(uint64_t id, Outcome outcome, std::string&& reply);
+  // Submits the requests from on_pop_lost() as new ones. Those that may not run are refused.
+  void resubmit(std::vector<SuspendedRequest>&& requests);
 
   // --- statistics -------------------------------------------------------------------------------
   [[nodiscard]] size_t open() const { return lanes_.size(); }
@@ -212,6 +224,8 @@ class Coordinator {
   [[nodiscard]] std::vector<OpenRequest*> expand(OpenRequest& shared);
   void retry_segment(OpenRequest& shared);
   void fail_segment(OpenRequest& shared);
+  // Hands a pop that was undone back to the server. Returns false if the pop has to fail instead.
+  [[nodiscard]] bool suspend_lane(OpenRequest& pop);
   void on_bundle_returned(OpenRequest& bundle);
   // Turns an unsent bundle into one request for each command, as if each had been refused.
   void expand_bundle(OpenRequest& bundle);

@@ -68,6 +68,41 @@ void Coordinator::fail_segment(OpenRequest& shared) {
   }
 }
 
+// --- blocking commands --------------------------------------------------------------------------
+
+// The lane's later requests ran after the pop or not at all, so none of their changes has survived.
+// They leave the coordinator, where they would time out and keep the floor from rising.
+bool Coordinator::suspend_lane(OpenRequest& pop) {
+  Lane* lane = pop.lane;
+  if (pop.demand() != Demand::wanted || pop.id < lane->executed) return false;
+  for (const OpenRequest* one = pop.next; one != nullptr; one = one->next) {
+    if (one->is_sent() || one->is_parked()) return false;
+  }
+  QUORIS_REACHED("data: a pop that a failover has undone runs anew");
+  const Command command = std::move(pop.command);
+  const Ended ended = std::move(pop.ended);
+  std::vector<SuspendedRequest> later;
+  for (lane = lanes_.remove(pop); lane != nullptr; lane = lanes_.remove(*lane->first)) {
+    OpenRequest& one = *lane->first;
+    const bool may_run =
+        one.demand() == Demand::wanted && !one.is_harmful && !one.command.content.empty();
+    later.push_back({std::move(one.command), std::move(one.ended), may_run});
+  }
+  delegate_.on_pop_lost(command, std::move(later));
+  ended(Outcome::redirected, {});
+  return true;
+}
+
+void Coordinator::resubmit(std::vector<SuspendedRequest>&& requests) {
+  for (SuspendedRequest& one : requests) {
+    if (one.may_run) {
+      submit(std::move(one.command), std::move(one.ended));
+    } else {
+      lanes_.add(std::move(one.command), std::move(one.ended)).lower(Demand::given_up);
+    }
+  }
+}
+
 // --- bundles ------------------------------------------------------------------------------------
 
 // The primary refuses the lane's later requests until the first command arrives.

@@ -58,6 +58,10 @@ class Forwarder final : public Coordinator::Delegate {
 
   void on_parked(const OpenRequest& request) override { order_.on_parked(request); }
 
+  void on_pop_lost(const Command& pop, std::vector<SuspendedRequest>&& later) override {
+    order_.on_pop_lost(pop, std::move(later));
+  }
+
  private:
   uint64_t send_with_attachments(NodeNumber to, Request request);
 

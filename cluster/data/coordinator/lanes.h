@@ -142,6 +142,9 @@ class OpenRequest {
     return is_harmful && command.bundle != nullptr && accused_command != 0;
   }
 
+  // Returns true for a blocking command of an expanded segment. Its attempts are only lookups.
+  [[nodiscard]] bool is_retried_pop() const { return command.may_block && segment == nullptr; }
+
   [[nodiscard]] bool is_parked() const { return state_ == Attempt::parked; }
 
   [[nodiscard]] bool is_in_doubt() const { return effect_ >= Effect::in_doubt; }

@@ -94,6 +94,9 @@ struct Command {
   // Identifies the scripts of a command that its primary may redirect to the sequencer; else 0.
   uint64_t script = 0;
   bool runs_script = false;  // the command is a script or a MULTI with one, so it may never end
+  // This is a blocking command that has found data in place, or a segment with one. It never runs
+  // again as a request: if a failover has undone it, see Requests::resume_lane().
+  bool may_block = false;
   Order order = {};
   uint64_t ticket = 0;  // set by the coordinator: the entry in its connection's list
   uint64_t now_us = 0;  // the monotonic time, if the submitter has just read it; else 0

@@ -37,6 +37,9 @@ class BlockingPlan final : public Plan {
   BlockingPlan(const Parts& parts, Session& session, PartitionIndex partition,
                const command::Command& command, std::span<const std::string_view> arguments);
 
+  // If the client blocks, its reply goes here instead of to the end of its output.
+  void reply_to(ReplyCallback on_reply) { first_.on_reply = std::move(on_reply); }
+
   Step start(const PlanContext& context) override;
   Step next(const PlanContext& context, Responses responses) override;
   void cancel() override;

@@ -72,6 +72,10 @@ void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& a
   QUORIS_ASSERT(waiter.state() == Waiter::State::blocked);
   if (waiter.pool != nullptr) ++waiter.pool->blocked;
   const SessionId id = session.id();
+  if (waiter.on_reply) {
+    lost_pops_.insert(id);
+    session.last_command = waiter.request.command;
+  }
   waiter.type = static_cast<store::Type>(answer.type);
   waiter.positions = answer.keys;
   std::erase_if(waiter.positions, [&](uint32_t at) { return at >= waiter.request.lengths.size(); });
@@ -258,7 +262,8 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
 }
 
 void RemoteWaits::forget(SessionId id) {
-  const Waiter waiter = waits_.take(id);
+  Waiter waiter = waits_.take(id);
+  if (lost_pops_.erase(id) > 0) waiter.on_reply(std::move(waiter.reply));
   held_.erase(id);
   claimers_.erase(id);
   if (waiter.pool != nullptr) pools_.unblock(*waiter.pool);
@@ -287,15 +292,28 @@ void RemoteWaits::forget(SessionId id) {
 }
 
 void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
-  if (reason == UnblockReason::ready) return reply.raw(waits_.at(id).reply);
+  Waiter& waiter = waits_.at(id);
   Session& session = *connections_.clients().find(id);
+  if (!waiter.on_reply) {
+    return reason == UnblockReason::ready ? reply.raw(waiter.reply)
+                                          : write_unserved_reply(session, reply, reason);
+  }
+  if (reason == UnblockReason::ready || session.is_leaving()) return;
+  ByteChain bytes;
+  resp::ReplyWriter apart(bytes, session.protocol);
+  write_unserved_reply(session, apart, reason);
+  bytes.copy_to(waiter.reply);
+}
+
+void RemoteWaits::write_unserved_reply(Session& session, resp::ReplyWriter& reply,
+                                       UnblockReason reason) {
   const size_t size_before = reply.out().size();
   if (reason == UnblockReason::isolated) {
     reply.error(router_.cut_off_error(session));
   } else {
     write_unserved(reply, reason);
   }
-  exec_.dispatcher().note_wait_ended(session, waits_.at(id).request, 0,
+  exec_.dispatcher().note_wait_ended(session, waits_.at(session.id()).request, 0,
                                      reply.out().size() - size_before);
 }
 

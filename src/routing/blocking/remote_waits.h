@@ -198,6 +198,7 @@ class RemoteWaits final : public store::KeyWaiters {
   [[nodiscard]] bool may_have_data(WaitKeyView key) const;
   void mark_ready(WaitKeyView key);
   void update_listener();
+  void write_unserved_reply(Session& session, resp::ReplyWriter& reply, UnblockReason reason);
   void stall_transactions_behind(const Waiter& failed);
   void on_notice(const member::Notification& notification);
   void on_check(const WaitCheck& check);
@@ -232,8 +233,9 @@ class RemoteWaits final : public store::KeyWaiters {
   std::set<WaitKey, WaitKeyOrder> watched_;
   std::set<WaitKey, WaitKeyOrder> unconfirmed_;  // the keys to poll at the next check
   PollQueue polls_;
-  std::set<SessionId> held_;      // from retry_later()
-  std::set<SessionId> claimers_;  // the clients in XREADGROUP with CLAIM
+  std::set<SessionId> held_;       // from retry_later()
+  std::set<SessionId> claimers_;   // the clients in XREADGROUP with CLAIM
+  std::set<SessionId> lost_pops_;  // the clients whose waiters have `on_reply`
   // The newest ticket at the last poll_all(), which misses the clients that have not blocked yet.
   uint64_t doubted_ticket_ = 0;
   WorkerPools pools_;

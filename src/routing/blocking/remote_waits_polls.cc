@@ -108,6 +108,11 @@ void RemoteWaits::schedule_check() {
 }
 
 void RemoteWaits::check() {
+  // The open commands behind such a pop would keep a closed session for good.
+  for (const SessionId id : std::vector(lost_pops_.begin(), lost_pops_.end())) {
+    Session& session = *connections_.clients().find(id);
+    if (session.is_leaving()) connections_.clients().interrupt(session, UnblockReason::timeout);
+  }
   if (waits_.all().empty()) return;
   for (const WaitKey& key : unconfirmed_)
     polls_.add(primary_of(key.name), {key.db, key.name, key.type});

@@ -22,6 +22,7 @@
 #include "routing/blocking/protocol.h"
 #include "routing/blocking/retry_keys.h"
 #include "routing/blocking/worker_pools.h"
+#include "routing/plan.h"
 #include "server/exec/wait_table.h"
 
 namespace quoris::server {
@@ -98,6 +99,7 @@ class Waiter : public KeyWait {
   std::string asked;                    // the key of the latest request
   std::vector<std::string> also_asked;  // the other streams that this request polls
   std::string reply;
+  ReplyCallback on_reply;        // set for a pop that runs anew, ahead of other open commands
   std::function<void()> resume;  // set while the plan of a blocked client is suspended
 
   // --- what earlier retries and offers have shown; these outlast a change of state

@@ -102,6 +102,7 @@ member::Command SegmentJournal::summary() const {
   command.read = levels_.read;
   command.write = writes_ < entries_.size() ? levels_.read : Level::one;
   for (const Entry& entry : entries_) {
+    command.may_block = command.may_block || entry.may_block;
     if (entry.is_read) continue;
     command.write = stricter(command.write, entry.write);
     command.order.rank = lower_write_rank(command.order.rank, entry.rank);
@@ -141,16 +142,17 @@ member::Command SegmentJournal::command_at(size_t index) const {
           .write = entry.write,
           .is_read = entry.is_read,
           .content = std::move(content),
+          .may_block = entry.may_block && !QUORIS_PLANTED("segments: a lost pop does not block"),
           .order = {.rank = entry.rank, .lower_rank = entry.lower_rank, .is_strict = is_strict_}};
 }
 
-SegmentJournal::Assembled SegmentJournal::assemble(ByteChain&& original,
+SegmentJournal::Assembled SegmentJournal::assemble(ByteChain& original, size_t first,
                                                    Responses responses) const {
   Assembled assembled;
   ByteChain rest;
   ByteChain* out = &assembled.certain;
-  size_t taken = 0;
-  for (size_t i = 0; i < entries_.size(); ++i) {
+  size_t taken = first == 0 ? 0 : entries_[first].reply_begin;
+  for (size_t i = first; i < responses.size(); ++i) {
     const Entry& entry = entries_[i];
     const Response& response = responses[i];
     const bool is_done = response.outcome == member::Outcome::done;
@@ -171,7 +173,9 @@ SegmentJournal::Assembled SegmentJournal::assemble(ByteChain&& original,
       out->append(response.reply);
     }
   }
-  out->splice(std::move(original));
+  const bool is_end = responses.size() == entries_.size();
+  move_leading_bytes(
+      original, is_end ? original.size() : entries_[responses.size()].reply_begin - taken, *out);
   rest.copy_to(assembled.rest);
   return assembled;
 }

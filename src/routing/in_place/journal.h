@@ -50,6 +50,7 @@ class SegmentJournal {
     bool is_exec = false;
     bool is_watch = false;  // it keeps its versions, so its retry is an empty request
     bool may_retry = true;
+    bool may_block = false;
   };
 
   // The replies of a segment, divided in front of the first -UNCERTAIN.
@@ -83,8 +84,9 @@ class SegmentJournal {
   [[nodiscard]] member::Command bundle() const;
   [[nodiscard]] member::Command command_at(size_t index) const;
 
-  // Replaces the replies in `original` by the entries' responses. An empty one keeps the original.
-  [[nodiscard]] Assembled assemble(ByteChain&& original, Responses responses) const;
+  // Takes the replies of the entries from `first` to the last response out of `original`, which
+  // begins with them. Each is replaced by its entry's response, unless that is empty.
+  [[nodiscard]] Assembled assemble(ByteChain& original, size_t first, Responses responses) const;
 
  private:
   RemoteRequestWriter content_;  // the header, and the rest of each entry's request

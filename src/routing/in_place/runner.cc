@@ -35,6 +35,30 @@ constexpr uint16_t kDetoursMax = 256;
 // A bundle may have been that request, so this many further commands are not bundled.
 constexpr uint64_t kUnbundledAfterDetours = 16'384;
 
+// Notes that a blocking command has found nothing, for example because its key was just evicted.
+class DecliningBlocker final : public command::Blocker {
+ public:
+  explicit DecliningBlocker(Caller& caller) : caller_(caller) {}
+
+  void wait(const command::WaitRequest& /*request*/) override { caller_.is_unfinished = true; }
+
+ private:
+  Caller& caller_;
+};
+
+// Returns true if an XREAD would find an entry.
+bool has_stream_entry(const Waiting& waiting, DbIndex keyspace, InPlaceRunner::Arguments words) {
+  size_t at = 1;
+  while (at < words.size() && !equals_ignoring_case(words[at], "STREAMS")) at += 2;
+  const size_t streams = at < words.size() ? (words.size() - at - 1) / 2 : 0;
+  for (size_t key = at + 1; key <= at + streams; ++key) {
+    if (waiting.has_element_after({keyspace, words[key], store::Type::stream},
+                                  words[key + streams]))
+      return true;
+  }
+  return false;
+}
+
 // As a request, a large command runs after its query buffer was freed, and can wait for room.
 bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
   return total_length(arguments) > kLargeItemBytes;
@@ -105,11 +129,33 @@ bool InPlaceRunner::accepts(const Call& call) {
           : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
-      may_block(command, call.arguments)) {
+      (may_block(command, call.arguments) && !finds_data(call, partition))) {
     segments_.close();
     return false;
   }
   return true;
+}
+
+bool InPlaceRunner::finds_data(const Call& call, PartitionIndex partition) const {
+  const Session& session = call.session;
+  // Only a request has the deadline that protects jobs from a client that has gone. Below QUORUM, a
+  // later command could end before a failover makes this one block.
+  if (session.is_leaving() || session.left_at_ms != 0 || !may_have_segments(session) ||
+      std::min(session.consistency.read, session.consistency.write) < Level::quorum ||
+      parts_.shared.tracer().is_between()) {
+    return false;
+  }
+  const DbIndex keyspace = parts_.replication.keyspace(partition, session.db);
+  const Waiting& waiting = parts_.exec.waiting();
+  if (!call.command.may_change_data()) return has_stream_entry(waiting, keyspace, call.arguments);
+  const PopDemand demand = PopDemand::of(call.command, call.arguments);
+  const auto has_element = [&](std::string_view key) {
+    return waiting.has_elements({keyspace, key, demand.type}, demand.group, 1);
+  };
+  if (std::ranges::none_of(demand.keys, has_element)) return false;
+  const NodeNumber self = parts_.runtime.cluster()->number();
+  return !parts_.shared.router().waits().arbiter().obstacle(keyspace, demand, self, {}) ||
+         QUORIS_PLANTED("segments: a pop overtakes blocked clients");
 }
 
 bool InPlaceRunner::append(const Call& call) {
@@ -119,8 +165,7 @@ bool InPlaceRunner::append(const Call& call) {
       .partition = segments_.partition(),
       .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
   const auto run = admit_next(session, work, write_level(session.consistency));
-  if (!run) return false;
-  run_entry(call, work, *run);
+  if (!run || !run_entry(call, work, *run)) return false;
   if (command.has(command::readonly)) ++appended_reads_;
   return true;
 }
@@ -138,8 +183,7 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
   if (!run) return false;
   return parts_.shared.tracer().run_in_place(work.partition, [&] {
     if (!is_entry) return run_alone(call, work, *run, script, reply.out());
-    run_entry(call, work, *run);
-    return true;
+    return run_entry(call, work, *run);
   });
 }
 
@@ -181,10 +225,7 @@ bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
   const auto run =
       segments_.is_growing() ? admit_next(session, work, write) : admit(session, work, write);
   if (!run) return false;
-  parts_.shared.tracer().run_in_place(partition, [&] {
-    run_entry(call, work, *run);
-    return true;
-  });
+  parts_.shared.tracer().run_in_place(partition, [&] { return run_entry(call, work, *run); });
   session.end_transaction();
   session.unwatch();
   parts_.driver.record_exec(session);
@@ -215,10 +256,8 @@ bool InPlaceRunner::run_watch(const Call& call) {
   if (!run) return false;
   // At STRONG, the reply needs no segment while nothing is open and the lease is valid.
   if (run->read == Level::quorum) run->read = Level::strong;
-  return parts_.shared.tracer().run_in_place(work.partition, [&] {
-    run_entry(call, work, *run);
-    return true;
-  });
+  return parts_.shared.tracer().run_in_place(work.partition,
+                                             [&] { return run_entry(call, work, *run); });
 }
 
 // --- admission ----------------------------------------------------------------------------------
@@ -266,17 +305,21 @@ std::optional<member::LocalRun> InPlaceRunner::admit_next(Session& session,
 
 // --- running ------------------------------------------------------------------------------------
 
-void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChain& out) {
+bool InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChain& out) {
   Session& session = call.session;
   LocalCaller caller(session, parts_.replication.keyspace(partition, session.db));
   resp::ReplyWriter writer(out, session.protocol);
   Dispatcher& dispatcher = parts_.exec.dispatcher();
   if (call.command.has(command::watches)) {
     --session.commands_executed;  // the dispatcher counts both the call and the routing
-    return dispatcher.call(session, call.command, call.arguments, call.key, writer);
+    dispatcher.call(session, call.command, call.arguments, call.key, writer);
+    return true;
   }
   if (!call.command.has(command::runs_queue)) {
-    return dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
+    DecliningBlocker blocker(caller);
+    caller.blocker = call.command.has(command::blocking) ? &blocker : nullptr;
+    dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
+    return !caller.is_unfinished;
   }
   caller.consistency.write = exec_write_level(session.consistency, *session.transaction());
   WatchedKeys watched;
@@ -285,9 +328,10 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
         [&](const WatchedKey& key) { watched.add(caller.db, key.hashed(), key.version); });
   }
   dispatcher.run_for(caller, *session.transaction(), watched, writer);
+  return true;
 }
 
-void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
+bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                               const member::LocalRun& run) {
   Session& session = call.session;
   ByteChain& out = session.out();
@@ -299,11 +343,14 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
   const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
   size_t begin = out.size();
   ByteChain apart;
-  execute(call, work.partition, is_apart ? apart : out);
+  if (!execute(call, work.partition, is_apart ? apart : out)) [[unlikely]] {
+    segments_.close();
+    return false;
+  }
   record_local_write(parts_.runtime, session, work.partition, run);
   if (!is_appended && settle_now(session, work.partition, run, began_ns)) {
     if (is_apart) out.splice(std::move(apart));
-    return;
+    return true;
   }
   member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
   const bool is_watch = call.command.has(command::watches);
@@ -337,8 +384,10 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .is_read = run.is_read,
                  .is_exec = call.command.has(command::runs_queue),
                  .is_watch = is_watch,
-                 .may_retry = !has_blocked(began_ns)},
+                 .may_retry = !has_blocked(began_ns),
+                 .may_block = may_block(call.command, call.arguments)},
                 result, call.arguments);
+  return true;
 }
 
 void InPlaceRunner::await_only_keys(const Call& call, PartitionIndex partition,

@@ -67,7 +67,11 @@ class InPlaceRunner {
   [[nodiscard]] bool run(const Call& call, const member::OrderedWork& work, uint64_t script,
                          resp::ReplyWriter& reply);
 
-  // The same for an EXEC whose keys are all in `partition`. Running it ends the transaction.
+  // Returns true if the blocking command may run like one that can't block: it would find data, and
+  // overtake no blocked client. REQUIRES: this node is the partition's primary.
+  [[nodiscard]] bool finds_data(const Call& call, PartitionIndex partition) const;
+
+  // Like run(), for an EXEC whose keys are all in `partition`. Running it ends the transaction.
   // REQUIRES: this node is the partition's primary.
   [[nodiscard]] bool run_exec(const Call& call, PartitionIndex partition);
 
@@ -91,8 +95,10 @@ class InPlaceRunner {
                                                            Level write);
 
   // Runs an admitted command or EXEC. Unless its reply may leave, it becomes a segment's entry.
-  void run_entry(const Call& call, const member::OrderedWork& work, const member::LocalRun& run);
-  void execute(const Call& call, PartitionIndex partition, ByteChain& out);
+  // Both return false, and write no reply, if a blocking command finds nothing after all.
+  [[nodiscard]] bool run_entry(const Call& call, const member::OrderedWork& work,
+                               const member::LocalRun& run);
+  [[nodiscard]] bool execute(const Call& call, PartitionIndex partition, ByteChain& out);
   // Lowers what the reply of a command that changed nothing waits for, if its keys allow that.
   void await_only_keys(const Call& call, PartitionIndex partition, member::RunResult& result);
   void begin_segment(const Call& call, const member::OrderedWork& work, uint64_t began_ns);

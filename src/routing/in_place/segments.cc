@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "command/errors.h"
 #include "routing/driver.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
@@ -99,18 +100,19 @@ void Segments::recycle(Open& segment) {
 
 // --- expansion ----------------------------------------------------------------------------------
 
-std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
-  struct Expansion {
-    std::vector<Response> responses;
-    size_t missing;
-  };
+struct Segments::Expansion {
+  std::vector<Response> responses;
+  size_t missing = 0;
+  size_t taken = 0;         // the entries whose replies have left
+  ByteChain original = {};  // the first replies of the others, once they are out of the slot
+};
 
+std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
   ++stats_.expanded;
   const SegmentJournal& journal = segment.journal;
   if (journal.writes() > 0 && journal.writes() < segment.size()) {
     QUORIS_REACHED("server: a segment of reads and writes expands");
   }
-  // Shared by the callbacks of all entries.
   const auto expansion =
       std::make_shared<Expansion>(Expansion{std::vector<Response>(segment.size()), segment.size()});
   std::vector<member::SegmentEntry> entries;
@@ -119,9 +121,10 @@ std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
     const size_t index = entries.size();
     const auto ended = [this, &segment, expansion, index](member::Outcome outcome,
                                                           std::string&& reply) {
+      if (outcome == member::Outcome::redirected) return on_pop_lost(segment, expansion, index);
       expansion->responses[index] = {.outcome = outcome, .reply = std::move(reply)};
-      on_entry_ended(segment, index, expansion->responses[index]);
-      if (--expansion->missing == 0) on_all_ended(segment, expansion->responses);
+      count_entry(segment, index, expansion->responses[index]);
+      on_entry_ended(segment, *expansion);
     };
     entries.push_back({.command = journal.command_at(index),
                        .ended = ended,
@@ -131,7 +134,7 @@ std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
   return entries;
 }
 
-void Segments::on_entry_ended(const Open& segment, size_t index, Response& response) {
+void Segments::count_entry(const Open& segment, size_t index, Response& response) {
   const SegmentJournal::Entry& entry = segment.journal.entries()[index];
   // An error would deny that a pipelined EXEC has run, which the versions have guarded.
   if (entry.is_watch && response.outcome != member::Outcome::done) {
@@ -144,11 +147,40 @@ void Segments::on_entry_ended(const Open& segment, size_t index, Response& respo
                   segment.began_ns, response);
 }
 
-void Segments::on_all_ended(Open& segment, Responses responses) {
-  ByteChain original = replies_.retract(segment.slot);
-  SegmentJournal::Assembled replies;
+// All earlier entries have ended. Their replies leave now, because the pop may block for good.
+void Segments::on_pop_lost(Open& segment, const ExpansionPtr& expansion, size_t index) {
+  const SessionId id = segment.slot.session;
+  const auto ended = [this, &segment, expansion, index](std::string&& reply) {
+    Response& response = expansion->responses[index];
+    if (reply == command::errors::kUncertain) response.outcome = member::Outcome::uncertain;
+    response.reply = std::move(reply);
+    on_entry_ended(segment, *expansion);
+  };
+  driver_.end_request(id, segment.journal.entries()[index].is_read ? 0 : 1, member::Outcome::done);
+  // With close-on-uncertain, the connection has to end at such a reply.
+  if (std::ranges::count(expansion->responses, member::Outcome::uncertain, &Response::outcome) >
+      0) {
+    shared_.replication().requests().resume_lane(raw(id), false);
+    return ended(std::string(driver_.error_reply(member::Outcome::refused, id)));
+  }
+  if (!QUORIS_PLANTED("segments: a lost pop withholds earlier replies")) {
+    replies_.put_early(segment.slot, take_replies(segment, *expansion, index).certain);
+  }
+  shared_.router().run_lost_pop(id, segment.journal.command_at(index), ended);
+}
+
+SegmentJournal::Assembled Segments::take_replies(const Open& segment, Expansion& expansion,
+                                                 size_t end) {
+  if (expansion.original.empty()) expansion.original = replies_.retract(segment.slot);
   // A connection that was closed has lost its output.
-  if (!original.empty()) replies = segment.journal.assemble(std::move(original), responses);
+  if (expansion.original.empty()) return {};
+  return segment.journal.assemble(expansion.original, std::exchange(expansion.taken, end),
+                                  Responses(expansion.responses).first(end));
+}
+
+void Segments::on_entry_ended(Open& segment, Expansion& expansion) {
+  if (--expansion.missing > 0) return;
+  SegmentJournal::Assembled replies = take_replies(segment, expansion, segment.size());
   replies_.put(segment.slot, std::move(replies.certain));
   driver_.reply_groups().fill(segment.group, segment.slot, std::move(replies.rest));
   recycle(segment);

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -79,11 +80,18 @@ class Segments final : private Replies::GrowingSlot {
     size_t cost = 0;     // in the window of open requests
   };
 
+  struct Expansion;
+  using ExpansionPtr = std::shared_ptr<Expansion>;  // shared by the callbacks of all entries
+
   void on_close() override;
   void on_done(Open& segment);
   [[nodiscard]] std::vector<member::SegmentEntry> expand(Open& segment);
-  void on_entry_ended(const Open& segment, size_t index, Response& response);
-  void on_all_ended(Open& segment, Responses responses);
+  void count_entry(const Open& segment, size_t index, Response& response);
+  void on_pop_lost(Open& segment, const ExpansionPtr& expansion, size_t index);
+  void on_entry_ended(Open& segment, Expansion& expansion);
+  // Returns the replies of the entries before `end` that have not been taken yet.
+  [[nodiscard]] SegmentJournal::Assembled take_replies(const Open& segment, Expansion& expansion,
+                                                       size_t end);
   void recycle(Open& segment);
 
   Replies& replies_;

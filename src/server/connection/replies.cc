@@ -97,6 +97,14 @@ void Replies::put(SlotId slot, ByteChain&& bytes) {
   note_room(*session);
 }
 
+void Replies::put_early(SlotId slot, ByteChain&& bytes) {
+  put(slot, std::move(bytes));
+  Session* session = connections_.clients().find(slot.session);
+  if (session == nullptr || !session->output().queue) return;
+  session->output().queue->release_early(slot.number);
+  mark(*session);
+}
+
 ByteChain Replies::retract(SlotId slot) {
   Session* session = connections_.clients().find(slot.session);
   if (session == nullptr || !session->output().queue) return {};

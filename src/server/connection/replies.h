@@ -69,6 +69,8 @@ class Replies {
   // back. REQUIRES: the slot is open.
   void put(SlotId slot, ByteChain&& bytes);
   ByteChain retract(SlotId slot);
+  // Like put(), but these bytes and all that are put later may leave before fill().
+  void put_early(SlotId slot, ByteChain&& bytes);
 
   // The session's last command takes so many bytes in buffers until its slot, if it has one, is
   // filled.

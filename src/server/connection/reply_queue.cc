@@ -195,7 +195,7 @@ void ReplyQueue::take_ready(Position acknowledged, ByteChain& out) {
     memory_ -= part.memory();
     take(part, out);
   }
-  if (is_cut()) [[unlikely]]
+  if (is_cut() || (!empty() && parts_[head_].is_open && parts_[head_].is_early)) [[unlikely]]
     out.splice(retract(first_ + head_));
   forget_left();
 }

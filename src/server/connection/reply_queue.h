@@ -75,6 +75,9 @@ class ReplyQueue {
   void put(uint64_t slot, ByteChain&& bytes);
   ByteChain retract(uint64_t slot);
 
+  // What is put into the slot may leave before the slot is filled. REQUIRES: it is open.
+  void release_early(uint64_t slot) { at(slot).is_early = true; }
+
   // Makes the slot count as this many, because it has the replies of so many commands.
   // REQUIRES: it is open.
   void set_commands(uint64_t slot, uint32_t commands);
@@ -146,6 +149,7 @@ class ReplyQueue {
     bool is_open : 1 = false;  // a slot that was not filled
     bool is_muted : 1 = false;
     bool is_cut : 1 = false;  // a slot that will not be filled
+    bool is_early : 1 = false;
 
     void append(ByteChain&& more);
     [[nodiscard]] size_t memory() const;

@@ -83,6 +83,13 @@ bool Waiting::has_elements(WaitKeyView key, std::string_view group, uint64_t cou
   return info != nullptr && info->has_unread != nullptr && info->has_unread(entry, group, count);
 }
 
+bool Waiting::has_element_after(WaitKeyView key, std::string_view id) const {
+  if (storage_.store().find(key.db) == nullptr || !is_filled(key)) return false;
+  store::Keyspace& keyspace = storage_.store().db(key.db);
+  return store::find_type_info(key.type)->has_element_after(
+      *keyspace.find(keyspace.hashed(key.name)), id);
+}
+
 void Waiting::serve() {
   while (!ready_.empty()) {
     const WaitKey key = std::move(ready_.front());

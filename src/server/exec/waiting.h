@@ -67,6 +67,8 @@ class Waiting final : public store::KeyWaiters {
   [[nodiscard]] bool is_filled(WaitKeyView key) const;
   // The same, if it also has `count` elements. Those of a stream must be unread by the group.
   [[nodiscard]] bool has_elements(WaitKeyView key, std::string_view group, uint64_t count) const;
+  // The same, if it is a stream with an entry behind this id. Not for the sequencer.
+  [[nodiscard]] bool has_element_after(WaitKeyView key, std::string_view id) const;
 
   [[nodiscard]] BlockingKeys blocking_keys() const { return waiters_.blocking_keys(); }
 

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "types/stream/change_commands.h"
+#include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/rdb_format.h"
 #include "types/stream/rdb_parts.h"
@@ -62,6 +63,14 @@ bool has_unread(const store::Entry& entry, std::string_view name, uint64_t count
   return count == 0;
 }
 
+bool has_element_after(const store::Entry& entry, std::string_view word) {
+  const store::StreamValue& stream = store::stream_in(entry);
+  if (stream.size() == 0 || word == "$") return false;
+  if (word == "+") return true;
+  const auto id = command::stream_id_argument(word);
+  return id && *id < stream.last_entry_id();
+}
+
 constexpr TypeModule kStreamModule = {
     .info = {.type = store::Type::stream,
              .name = "stream",
@@ -70,6 +79,7 @@ constexpr TypeModule kStreamModule = {
              .format = store::DataFormat::streams,
              .has_waiters = true,
              .has_unread = &has_unread,
+             .has_element_after = &has_element_after,
              .create = &create,
              .are_records = &store::are_records,
              .render_value = &render_stream,

@@ -119,8 +119,89 @@ TEST_CASE("segments: a pop that a failover undoes blocks its pipeline", "[sim][s
     producer.ask("RPUSH x second");
     return worker.replies() == "OK, x second, 1, 1" && has_waited;
   };
-  tell("segments: a blocking command runs in place", [&] { return blocks_behind("SELECT 0"); });
+  tell("segments: a lost pop does not block", [&] { return blocks_behind("SELECT 0"); });
   CHECK(blocks_behind("SET {x}earlier 1"));
+}
+
+TEST_CASE("segments: other partitions wait for a pop that may be undone", "[sim][stories]") {
+  tell("segments: other lanes overtake a pop", [] {
+    ScriptedCluster cluster(with_relaxed_order());
+    Connection& worker = lose_pop(cluster, {"BLPOP x 0", "GET y"});
+    Connection& producer = cluster.connect();
+    producer.expect("SET y later", "OK");
+    producer.expect("RPUSH x second", "1");
+    return worker.replies() == "x second, later";
+  });
+}
+
+TEST_CASE("segments: the commands behind a lost pop wait for long, and then run once",
+          "[sim][stories]") {
+  const auto runs_in_order = [] {
+    ScriptedCluster cluster;
+    Connection& worker = lose_pop(
+        cluster, {"INCR {x}n", "BLPOP x 0", "INCR {x}n", "RPUSH x own", "BRPOP x 0", "GET {x}n"});
+    cluster.run(8'000);
+    Connection& producer = cluster.connect();
+    const bool has_waited = producer.ask("GET {x}n") == "1" && worker.unparsed() == ":1\r\n";
+    producer.ask("RPUSH x second");
+    return worker.replies() == "1, x second, 2, 1, x own, 2" && has_waited;
+  };
+  tell("segments: entries overtake a retried pop", runs_in_order);
+}
+
+TEST_CASE("segments: a job reaches its worker although the next pop blocks", "[sim][stories]") {
+  tell("segments: a lost pop withholds earlier replies", [] {
+    ScriptedCluster cluster(with_separate_changes());
+    Connection& worker = cluster.connect(kPrimaryX);
+    Connection& other = cluster.connect();
+    other.expect("RPUSH x first second", "2");
+    const Hold& hold = hold_marked_change(cluster);
+    worker.send_pipeline(
+        {"LPOP x", "SET {x}mark held", "RPOPLPUSH {x}none x", "BLMOVE x x LEFT LEFT 0"});
+    cluster.set_primary("x", kReplica1);
+    other.expect("LPOP x", "second");
+    cluster.release(hold);
+    cluster.run(100);
+    const bool has_job = worker.unparsed().starts_with("$5\r\nfirst");
+    other.ask("RPUSH x third");
+    return worker.replies() == "first, OK, nil, third" && has_job;
+  });
+}
+
+TEST_CASE("segments: a client that hangs up behind a lost pop runs nothing more",
+          "[sim][stories]") {
+  ScriptedCluster cluster;
+  lose_pop(cluster, {"BLPOP x 0", "INCR {x}n", "INCR y"}).hang_up();
+  cluster.run(1'500);
+  Connection& other = cluster.connect(kPrimaryX);
+  other.expect("RPUSH x second", "1");
+  CHECK(other.ask("EXISTS x {x}n y") == "1");
+  CHECK(other.info_field("open_requests") == 0);
+  CHECK(other.info_field("blocked_clients") == 0);
+}
+
+TEST_CASE("segments: blocking commands that find data share one request", "[sim][stories]") {
+  ScriptedCluster cluster({.is_unsplit = true});
+  Connection& client = cluster.connect(kSequencer);
+  client.expect("XGROUP CREATE s g $ MKSTREAM", "OK");
+  const int segments = client.info_field("request_segments");
+  client.send_pipeline({"RPUSH q a b c", "BLPOP none q 0", "BLMOVE q r LEFT LEFT 0",
+                        "BLMPOP 0 1 q LEFT", "ZADD z 1 m", "BZPOPMIN z 0", "XADD s 1-1 f v",
+                        "XREAD BLOCK 0 STREAMS s 0", "XREADGROUP GROUP g c BLOCK 0 STREAMS s >",
+                        "LLEN r"});
+  CHECK(client.replies() == "3, q a, b, q c, 1, z m 1, 1-1, s 1-1 f v, s 1-1 f v, 1");
+  CHECK(client.info_field("request_segments") == segments + 1);
+}
+
+TEST_CASE("segments: a pop does not overtake the client of another node", "[sim][stories]") {
+  tell("segments: a pop overtakes blocked clients", [] {
+    ScriptedCluster cluster;
+    Connection& earlier = cluster.connect();
+    earlier.send("BLPOP x 1");
+    Connection& later = cluster.connect(kPrimaryX);
+    later.send_pipeline({"RPUSH x job", "BLPOP x 0.5"});
+    return later.replies() == "1, nil" && earlier.replies() == "x job";
+  });
 }
 
 TEST_CASE("segments: a pop that a failover undoes still times out", "[sim][stories]") {

@@ -1,0 +1,76 @@
+// Router: the routes of blocking commands. docs/internals/requests.md, "Segments".
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "cluster/member/contract/timing.h"
+#include "cluster/member/replication.h"
+#include "command/errors.h"
+#include "routing/blocking/blocking_plan.h"
+#include "routing/command_order.h"
+#include "routing/router.h"
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+Route Router::run_blocking(const Choice& choice, const Call& call, resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  const KeyPlacement& placement = choice.placement;
+  const PartitionIndex partition =
+      needs_sequencer(choice.policy, placement.spread) ? sequencer() : placement.partition;
+  if (partition != sequencer() && placement.is_primary && in_place_.finds_data(call, partition)) {
+    const member::OrderedWork work =
+        request_work(session, partition, call.command, call.arguments, call.key);
+    if (in_place_.run(call, work, 0, reply)) return Route::in_place;
+  }
+  const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
+  driver_.run(
+      session,
+      std::make_unique<BlockingPlan>(parts, session, partition, call.command, call.arguments), {},
+      rank_of(session, call.command));
+  return Route::blocking;
+}
+
+// The session's database, protocol and user are still those of the pop: commands that change them
+// wait for it.
+void Router::run_lost_pop(SessionId id, const member::Command& pop, ReplyCallback ended) {
+  // The wait may end while its session is being destroyed, so the rest follows later.
+  const ReplyCallback on_reply = [this, id, ended = std::move(ended)](std::string&& reply) {
+    static_cast<void>(runtime_.env().timers.schedule(
+        0, [this, id, ended = ended, reply = std::move(reply)]() mutable {
+          end_lost_pop(id, std::move(reply), std::move(ended));
+        }));
+  };
+  Session* const session = connections_.clients().find(id);
+  if (session == nullptr) return on_reply({});
+  std::vector<std::string_view> words;
+  RemoteRequestReader(pop.content).words(words);
+  const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
+  auto plan = std::make_unique<BlockingPlan>(
+      parts, *session, pop.partition, *runtime_.commands().find_original_request(words), words);
+  plan->reply_to(on_reply);
+  driver_.run_apart(*session, std::move(plan), {.read = pop.read, .write = pop.write}, on_reply);
+}
+
+// An empty reply means that the client has gone. As in Redis, it then runs nothing more.
+void Router::end_lost_pop(SessionId id, std::string&& reply, ReplyCallback&& ended) {
+  const Session* const session = connections_.clients().find(id);
+  const bool may_run =
+      session != nullptr && !reply.empty() && reply != command::errors::kUncertain &&
+      !(reply.starts_with('-') && session->is_leaving()) && !runtime_.refuses_writes_of(*session);
+  if (may_run && session->open_writes > 0 && runtime_.gate().holds(GateAction::client_write)) {
+    static_cast<void>(runtime_.env().timers.schedule(
+        member::timing().tick_us,
+        [this, id, reply = std::move(reply), ended = std::move(ended)]() mutable {
+          end_lost_pop(id, std::move(reply), std::move(ended));
+        }));
+    return;
+  }
+  driver_.end_apart(id);
+  replication_.requests().resume_lane(raw(id), may_run);
+  if (reply.empty()) reply = driver_.error_reply(member::Outcome::refused, id);
+  ended(std::move(reply));
+}
+
+}  // namespace quoris::server
