@@ -88,7 +88,6 @@ class RollingRestarts(ClusterTest):
         applications = queue_load.start_applications(self.addCleanup, libraries, "sentinel",
                                                      addresses)
         self.check(cluster, applications, rounds)
-        return {each.name: each for each in applications}
 
     def through_haproxy(self, libraries, rounds, drain_ms=None):
         if not HAPROXY:
@@ -124,9 +123,7 @@ class Newest(RollingRestarts):
             self.skipTest(reason)
 
     def test_through_the_sentinel_port(self):
-        libraries = {**queue_load.newest_libraries(), "manual": queue_load.manuals_example()}
-        applications = self.through_sentinels(libraries, self.ROUNDS)
-        self.assertFalse(applications["manual"].messages, "the manual's example raises no error")
+        self.through_sentinels(queue_load.newest_libraries(), self.ROUNDS)
 
     def test_through_the_sentinel_port_with_a_drain(self):
         self.through_sentinels(queue_load.newest_libraries(), self.ROUNDS, drain_ms=1000)

@@ -1,10 +1,14 @@
 """Queue applications that run while nodes restart or crash, and what became of their work.
 
-Each program uses one library with its default options, and takes the arguments
-`NAME sentinel|direct HOST:PORT...`. Its producer appends each number to the lists NAME:writes and
-NAME:jobs: with two commands, in a pipeline or in a transaction, in turn. Its consumer takes the
-jobs with BLPOP. Both repeat a call that failed. The program prints `pushed N`, `popped N` and
-`error TEXT`. When its input ends, it stops producing, empties the queue and exits.
+Each program uses one library, and takes the arguments `NAME sentinel|direct|recipe HOST:PORT...`.
+Its producer appends each number to the lists NAME:writes and NAME:jobs: with two commands, in a
+pipeline or in a transaction, in turn. Its consumer takes the jobs with BLPOP. Both repeat a call
+that failed. The program prints `pushed N`, `popped N` and `error TEXT`. When its input ends, it
+stops producing, empties the queue and exits.
+
+The library has its default options, except in mode `recipe`. There NAME selects a recipe of the
+manual, whose source is in the variable RECIPE. A further worker then blocks on NAME:rare without a
+timeout, and prints `woken N` when it gets a job.
 """
 
 import collections
@@ -12,13 +16,16 @@ import dataclasses
 import functools
 import glob
 import os
+import pathlib
+import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
 from support import node_packages
-from support.applications import PROGRAMS
+from support.applications import PROGRAMS, recipes
 from support.harness import ROOT, TESTS, wait_until
 
 NEWEST = os.path.join(ROOT, "build/peers/libraries")
@@ -47,8 +54,11 @@ def go_program():
     program = f"{NEWEST}/queue-{os.getpid()}"
     environment = {**os.environ, "GO111MODULE": "off", "CGO_ENABLED": "0", "GOTOOLCHAIN": "local",
                    "GOPATH": f"{NEWEST}/debian/usr/share/gocode", "GOCACHE": f"{NEWEST}/go-cache"}
-    subprocess.run([f"{NEWEST}/bin/go", "build", "-o", program,
-                    os.path.join(PROGRAMS, "go/queue.go")], env=environment, check=True)
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copy(os.path.join(PROGRAMS, "go/queue.go"), folder)
+        pathlib.Path(folder, "recipe.go").write_text(recipes.go_source(), encoding="utf-8")
+        subprocess.run([f"{NEWEST}/bin/go", "build", "-o", program, "queue.go", "recipe.go"],
+                       cwd=folder, env=environment, check=True)
     os.replace(program, f"{NEWEST}/queue")
     return [f"{NEWEST}/queue"], os.environ
 
@@ -62,10 +72,6 @@ def pinned_libraries():
 def newest_libraries():
     return {**pinned_libraries(), "redis-py": python_program("redis-py", f"{NEWEST}/bin/python"),
             "redis-rb": ruby_program(), "go-redis": go_program()}
-
-
-def manuals_example():
-    return python_program("manual", f"{NEWEST}/bin/python")
 
 
 def why_not_newest():
@@ -87,8 +93,10 @@ class Application:
     def __init__(self, name, program, mode, addresses, prefix=()):
         command, environment = program
         self.name = name
-        self.numbers = {"pushed": [], "popped": []}
-        self.times = {"pushed": [], "popped": []}
+        if mode == "recipe" and name != PLAIN:
+            environment = {**environment, "RECIPE": recipes.with_addresses(name, addresses)}
+        self.numbers = {"pushed": [], "popped": [], "woken": []}
+        self.times = {kind: [] for kind in self.numbers}
         self.messages = collections.Counter()
         self.process = subprocess.Popen(
             [*prefix, *command, name, mode, *addresses], env=environment, text=True,

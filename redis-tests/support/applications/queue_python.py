@@ -1,17 +1,15 @@
-"""The application of queue_load.py. Its first argument is `redis-py`, `manual` for that library
-with the options of the example in docs/clients.md, or `plain` for no library."""
+"""The application of queue_load.py. Its first argument is `redis-py`, or `plain` for no
+library."""
 
+import collections
 import functools
 import itertools
 import os
-import pathlib
-import re
 import select
 import sys
 import threading
 import time
 
-from support.harness import ROOT
 from support.resp import Client, Closed, Refused
 
 PACE_S = 0.02
@@ -49,25 +47,24 @@ class PlainConnection:
 
 
 def plain_calls(mode, addresses):
-    producer, consumer = (PlainConnection(mode, addresses) for _ in range(2))
+    producer = PlainConnection(mode, addresses)
+    consumers = collections.defaultdict(lambda: PlainConnection(mode, addresses))
 
     def push(keys, number, is_transaction=False):
         commands = [("RPUSH", key, number) for key in keys]
         producer.run([("MULTI",), *commands, ("EXEC",)] if is_transaction else commands)
-    return push, lambda key: consumer.run([("BLPOP", key, 1)]), (OSError, Closed, Refused)
+
+    def pop(key, timeout_s):
+        return consumers[key].run([("BLPOP", key, timeout_s)])
+    return push, pop, (OSError, Closed, Refused)
 
 
-def manuals_client(addresses):
-    page = pathlib.Path(ROOT, "docs/clients.md").read_text(encoding="utf-8")
-    example, names = re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], {}
-    exec(re.sub(r"\[\(.*\)\]", repr(addresses), example), names)
-    return names["redis"]
-
-
-def redis_py_calls(library, mode, addresses):
+def redis_py_calls(mode, addresses):
     import redis.sentinel
-    if library == "manual":
-        client = manuals_client(addresses)
+    if mode == "recipe":
+        names = {}
+        exec(os.environ["RECIPE"], names)
+        client = names["redis"]
     elif mode == "direct":
         client = redis.Redis(*addresses[0])
     else:
@@ -80,7 +77,7 @@ def redis_py_calls(library, mode, addresses):
         for key in keys:
             pipeline.rpush(key, number)
         return pipeline.execute()
-    return push, lambda key: client.blpop(key, 1), redis.RedisError
+    return push, client.blpop, redis.RedisError
 
 
 def say(line):
@@ -98,8 +95,7 @@ def until_done(errors, call, *arguments):
 
 def main(library, name, mode, *addresses):
     places = [(host, int(port)) for host, port in (each.split(":") for each in addresses)]
-    push, pop, errors = (plain_calls(mode, places) if library == "plain"
-                         else redis_py_calls(library, mode, places))
+    push, pop, errors = (plain_calls if library == "plain" else redis_py_calls)(mode, places)
     retry = functools.partial(until_done, errors)
     writes, jobs = f"{name}:writes", f"{name}:jobs"
 
@@ -111,9 +107,14 @@ def main(library, name, mode, *addresses):
                 retry(push, keys, number, number % 3 == 2)
             say(f"pushed {number}")
 
+    def await_rare_job():
+        say(f"woken {int(retry(pop, f'{name}:rare', 0)[1])}")
+
+    if mode == "recipe":
+        threading.Thread(target=await_rare_job, daemon=True).start()
     producer = threading.Thread(target=produce, daemon=True)
     producer.start()
-    while (job := retry(pop, jobs)) or producer.is_alive():
+    while (job := retry(pop, jobs, 1)) or producer.is_alive():
         if job:
             say(f"popped {int(job[1])}")
 

@@ -1,4 +1,6 @@
-// The application of queue_load.py with go-redis: queue <name> sentinel|direct <host:port> ...
+// The application of queue_load.py with go-redis:
+// queue <name> sentinel|direct|recipe <host:port> ...
+// recipes.py supplies the function recipe().
 package main
 
 import (
@@ -44,6 +46,9 @@ func push(client *redis.Client, keys []string, number int) {
 			}
 			return nil
 		})
+		if err != nil && number%3 == 2 {
+			return fmt.Errorf("in a transaction: %w", err)
+		}
 		return err
 	})
 }
@@ -54,6 +59,15 @@ func main() {
 	var client *redis.Client
 	if mode == "direct" {
 		client = redis.NewClient(&redis.Options{Addr: addresses[0]})
+	} else if mode == "recipe" {
+		client = recipe(addresses)
+		go untilDone(func() error {
+			job, err := client.BLPop(ctx, 0, name+":rare").Result()
+			if err == nil {
+				fmt.Println("woken", job[1])
+			}
+			return err
+		})
 	} else {
 		client = redis.NewFailoverClient(
 			&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addresses})

@@ -1,5 +1,5 @@
 // The application of queue_load.py with ioredis or node-redis:
-// node queue.cjs <package> <name> sentinel|direct <host:port> ...
+// node queue.cjs <package> <name> sentinel|direct|recipe <host:port> ...
 "use strict";
 const { setTimeout: sleep } = require("node:timers/promises");
 
@@ -15,10 +15,19 @@ const [writes, jobs] = [`${name}:writes`, `${name}:jobs`];
 
 const report = (error) => console.log(`error ${error.message ?? error}`);
 
-async function connectIoredis() {
+// The recipe gets this version of the library, whose package may have another name here.
+function followRecipe() {
+  const AsyncFunction = (async () => {}).constructor;
+  return new AsyncFunction("require", `${process.env.RECIPE} return redis;`)(() => library);
+}
+
+function defaultIoredis() {
   const options = mode === "direct" ? places[0] : { sentinels: places, name: "mymaster" };
-  const client = new library(options);
-  client.on("error", report);
+  return new library(options).on("error", report);
+}
+
+async function connectIoredis() {
+  const client = mode === "recipe" ? await followRecipe() : defaultIoredis();
   async function pushBoth(batch, number) {
     const replies = await batch.rpush(writes, number).rpush(jobs, number).exec();
     for (const [error] of replies) if (error) throw error;
@@ -27,23 +36,28 @@ async function connectIoredis() {
     push: (key, number) => client.rpush(key, number),
     pipeline: (number) => pushBoth(client.pipeline(), number),
     transaction: (number) => pushBoth(client.multi(), number),
-    pop: async () => (await client.blpop(jobs, 1))?.[1],
+    pop: async (key, timeoutS) => (await client.blpop(key, timeoutS))?.[1],
   };
 }
 
-async function connectNodeRedis() {
+async function defaultNodeRedis() {
   const client =
     mode === "direct"
       ? library.createClient({ socket: places[0] })
       : library.createSentinel({ name: "mymaster", sentinelRootNodes: places });
   client.on("error", report);
   await client.connect();
+  return client;
+}
+
+async function connectNodeRedis() {
+  const client = await (mode === "recipe" ? followRecipe() : defaultNodeRedis());
   const both = (number) => client.multi().rPush(writes, number).rPush(jobs, number);
   return {
     push: (key, number) => client.rPush(key, number),
     pipeline: (number) => both(number).execAsPipeline(),
     transaction: (number) => both(number).exec(),
-    pop: async () => (await client.blPop(jobs, 1))?.element,
+    pop: async (key, timeoutS) => (await client.blPop(key, timeoutS))?.element,
   };
 }
 
@@ -74,11 +88,16 @@ async function produce(client) {
 }
 
 async function consume(client) {
-  for (let job; (job = await untilDone(client.pop)) || isProducing; ) {
+  for (let job; (job = await untilDone(client.pop, jobs, 1)) || isProducing; ) {
     if (job) console.log(`popped ${job}`);
   }
 }
 
+async function awaitRareJob(client) {
+  console.log(`woken ${await untilDone(client.pop, `${name}:rare`, 0)}`);
+}
+
 process.stdin.on("end", () => (hasInput = false)).resume();
 const connect = packageName.startsWith("ioredis") ? connectIoredis : connectNodeRedis;
+if (mode === "recipe") connect().then(awaitRareJob);
 Promise.all([connect().then(produce), connect().then(consume)]).then(() => process.exit(0));

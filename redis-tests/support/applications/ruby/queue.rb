@@ -1,5 +1,5 @@
 # The application of queue_load.py with redis-rb:
-# ruby queue.rb <name> sentinel|direct <host:port> ...
+# ruby queue.rb <name> sentinel|direct|recipe <host:port> ...
 require "redis"
 
 PACE_S = 0.02
@@ -8,8 +8,13 @@ RETRY_S = 0.01
 name, mode, *addresses = ARGV
 places = addresses.map { |each| each.split(":") }.map { |host, port| {host:, port: port.to_i} }
 options = mode == "direct" ? places.first : {name: "mymaster", sentinels: places}
+connect = -> { mode == "recipe" ? follow_recipe : Redis.new(**options) }
 keys = ["#{name}:writes", "#{name}:jobs"]
 $stdout.sync = true
+
+def follow_recipe
+  eval(ENV.fetch("RECIPE"))
+end
 
 def until_done
   yield
@@ -19,8 +24,15 @@ rescue Redis::BaseError, RedisClient::Error => error
   retry
 end
 
+if mode == "recipe"
+  Thread.new do
+    redis = connect.call
+    $stdout.write("woken #{until_done { redis.blpop("#{name}:rare", timeout: 0) }.last}\n")
+  end
+end
+
 producer = Thread.new do
-  redis = Redis.new(**options)
+  redis = connect.call
   (0..).each do |number|
     break if IO.select([$stdin], nil, nil, PACE_S)
     push_both = proc { |batch| keys.each { |key| batch.rpush(key, number) } }
@@ -33,7 +45,7 @@ producer = Thread.new do
   end
 end
 
-redis = Redis.new(**options)
+redis = connect.call
 while (job = until_done { redis.blpop(keys.last, timeout: 1) }) || producer.alive?
   $stdout.write("popped #{job.last}\n") if job
 end
