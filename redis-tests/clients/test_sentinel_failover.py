@@ -7,7 +7,8 @@ from support.applications import PROGRAMS
 from support.applications.installed import works
 from support.applications.job_places import JobTest
 from support.cluster import ClusterTest
-from support.fixtures.haproxy import HAPROXY, NO_HAPROXY, manuals_configuration, start_haproxy
+from support.fixtures.haproxy import (HAPROXY, NO_HAPROXY, configuration_for_redis,
+                                      manuals_configuration, start_haproxy)
 from support.fixtures.sentinel_port import start_with_sentinels
 from support.following import PATIENCE_S
 from support.harness import quoris_is_oracle
@@ -46,8 +47,8 @@ class ReplicaReaders(ClusterTest, JobTest):
 class BehindHaproxy(ClusterTest):
     """Runs the configurations in docs/clients.md, with faster checks."""
 
-    def start_proxy(self, cluster, checks_role=True):
-        configuration = manuals_configuration(checks_role).replace("inter 1s", "inter 200ms")
+    def start_proxy(self, cluster, configuration):
+        configuration = configuration.replace("inter 1s", "inter 200ms")
         self.port = start_haproxy(self.addCleanup, cluster.nodes, configuration)
 
     def write_through_proxy(self):
@@ -66,7 +67,7 @@ class BehindHaproxy(ClusterTest):
     def test_it_keeps_the_clients_of_a_draining_node_but_not_of_a_frozen_one(self):
         cluster = start_with_sentinels(self.addCleanup, "--shutdown-drain-time", "600000",
                                        has_http=True)
-        self.start_proxy(cluster, checks_role=False)
+        self.start_proxy(cluster, manuals_configuration())
         self.await_backends(cluster, *cluster.nodes)
         node, *others = cluster.others(cluster.master()) + [cluster.master()]
         clients = [self.enterContext(Client(("127.0.0.1", self.port))) for _ in range(6)]
@@ -78,9 +79,19 @@ class BehindHaproxy(ClusterTest):
         node.hold()
         self.assertEqual(client.read_to_end(), b"")
 
+    def test_a_slow_script_cuts_no_client(self):
+        cluster = start_with_sentinels(self.addCleanup, has_http=True)
+        self.start_proxy(cluster, manuals_configuration(checks_role=True))
+        self.await_backends(cluster, cluster.master())
+        client = self.enterContext(Client(("127.0.0.1", self.port)))
+        # The node is not ready after a second, so ten or more checks find it busy.
+        self.assertEqual(client.call("EVAL", "local began = redis.call('TIME')[1] "
+                                     "while redis.call('TIME')[1] - began < 4 do end return 1",
+                                     1, "key"), 1)
+
     def test_with_a_sentinel_port_it_follows_the_master(self):
-        cluster = start_with_sentinels(self.addCleanup)
-        self.start_proxy(cluster)
+        cluster = start_with_sentinels(self.addCleanup, has_http=True)
+        self.start_proxy(cluster, manuals_configuration(checks_role=True))
         old = cluster.master()
         self.await_backends(cluster, old)
         old.kill()
@@ -88,7 +99,7 @@ class BehindHaproxy(ClusterTest):
 
     def test_without_one_it_drops_an_isolated_node(self):
         cluster = self.cluster(3)
-        self.start_proxy(cluster)
+        self.start_proxy(cluster, configuration_for_redis())
         self.await_backends(cluster, *cluster.nodes)
         lost, *others = cluster.primary_first()
         cluster.cut_off(lost)
