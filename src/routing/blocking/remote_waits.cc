@@ -24,6 +24,8 @@ namespace {
 
 // The tree nodes of an awaited key that is being polled.
 constexpr size_t kPolledKeyBytes = 192;
+// A blocked client's BlockingPlan, and the Driver's record of it.
+constexpr size_t kPlanBytes = sizeof(Waiter) + 640;
 
 member::Notification wake_up_for(DbIndex database, std::string_view key) {
   return {.kind = member::Notification::Kind::filled,
@@ -112,6 +114,7 @@ void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& a
   const bool reads_from_end = waiter.is_reader() && std::ranges::count(waiter.arguments(), "$") > 0;
   waits_.block(*this, connections_.clients(), session, std::move(waiter), answer.timeout_ms,
                kPolledKeyBytes);
+  session.blocked().bytes += kPlanBytes;
   update_listener();
   if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
   begin_polls(waits_.at(id), must_poll);
