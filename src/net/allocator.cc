@@ -116,7 +116,7 @@ void purge_allocator_pages() {
       dallocx(block, MALLOCX_TCACHE_NONE);
     }
     mallctl(control.c_str(), nullptr, nullptr, nullptr, 0);
-    if (read_allocator_stats().free_pages < kBlockBytes) return;
+    if (read_allocator_stats().free_pages == 0) return;
     usleep(kPauseUs);
   }
 }
