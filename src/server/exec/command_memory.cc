@@ -112,20 +112,10 @@ uint64_t CommandMemory::stored_bytes() const {
          parts_.storage.hidden_memory();
 }
 
-bool CommandMemory::free_some_garbage() {
-  constexpr size_t kElementsPerStep = 1000;
-  if (parts_.storage.store().free_some(kElementsPerStep) == 0) return false;
-  parts_.runtime.breather().breathe();
-  return true;
-}
-
 bool CommandMemory::can_keep(uint64_t bytes) {
   if (admission_ != nullptr) return true;  // as in Redis, one request may pass `maxmemory`
   const uint64_t limit = parts_.storage.budget().data_limit();
-  if (bytes <= kOrdinaryCommandBytes) return true;
-  do {
-    if (stored_bytes() + bytes <= limit) return true;
-  } while (bytes <= limit && free_some_garbage());
+  if (bytes <= kOrdinaryCommandBytes || stored_bytes() + bytes <= limit) return true;
   const auto rule = parts_.storage.memory_limit().eviction_rule();
   if (rule && keepable_bytes_ == 0) {
     keepable_bytes_ = net_growth(limit + evictable_bytes(*rule), stored_bytes());
@@ -166,11 +156,10 @@ uint64_t CommandMemory::granted_growth(uint64_t bytes, Growth kind) {
     return bytes;
   if (QUORIS_PLANTED("memory: a write grows on a full node without asking")) return bytes;
   const MemoryBudget& budget = storage.budget();
-  const auto room = [&] { return net_growth(budget.growth_limit(kind), storage.data_memory()); };
-  while (room() < bytes && free_some_garbage()) continue;
+  const uint64_t room = net_growth(budget.growth_limit(kind), storage.data_memory());
   const uint64_t free =
       std::max(budget.available() / kCopiesOfGrowth, MemoryBudget::kSmallHolderBytes);
-  const uint64_t granted = std::min({bytes, room(), free});
+  const uint64_t granted = std::min({bytes, room, free});
   if (!is_full) return std::max(granted, kOrdinaryCommandBytes);
   // A replica refuses nothing, so its primary must stop before the replica's ceiling.
   const uint64_t margin = budget.working_memory() / (kind == Growth::consumer ? 8 : 4);

@@ -83,8 +83,6 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   void replace_reply();
 
   [[nodiscard]] uint64_t stored_bytes() const;
-  // Frees some deleted values, which count as data until then. Returns false if none are left.
-  [[nodiscard]] bool free_some_garbage();
   [[nodiscard]] bool can_keep(uint64_t bytes);
   [[nodiscard]] bool can_allocate(const MemoryNeed& need);
   [[nodiscard]] bool can_replicate(const MemoryNeed& need) const;
