@@ -163,7 +163,8 @@ class OneNode(Limited):
         for group, *words in (("list", "LPOP", "k", 99), ("set", "SPOP", "k", 99),
                               ("sorted-set", "ZPOPMIN", "k", 99), ("string", "GETDEL", "k"),
                               ("hash", "HGETDEL", "k", "FIELDS", 40, *range(1, 41))):
-            fill(client, group)
+            # Elements of a full MiB take 1.25, and the last script that adds one would barely fit.
+            fill(client, group, size=MIB * 7 // 8 - 100)
             self.refused(*words)
 
     def test_the_commands_of_a_transaction_add_up(self):
