@@ -24,9 +24,9 @@ smoke_modules=(resp store persistence)
 smoke_packages=(python3 debian-archive-keyring)
 # iproute2, iptables: for networks of our own. debootstrap: a bare Debian for the package.
 # e2fsprogs: file systems for power cuts.
-# tzdata: for Celery.
+# tzdata: for Celery. rclone: for remote backups.
 test_packages=("${smoke_packages[@]}" git curl openssl tzdata iproute2 iptables debootstrap
-  e2fsprogs)
+  e2fsprogs rclone)
 # Never installed: scripts/peers unpacks Debian 12's versions, with their interpreter.
 pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml python3-pytest
   python3-pytest-xdist python3-pytest-subtests)

@@ -36,10 +36,12 @@
 #include "persistence/paths.h"
 #include "program/client_edge.h"
 #include "program/entry.h"
+#include "program/rclone.h"
 #include "program/redis_files.h"
 #include "program/server.h"
 #include "program/standalone_files.h"
 #include "program/tls_defaults.h"
+#include "program/upload_thread.h"
 #include "program/users_check.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
@@ -57,6 +59,7 @@
 #include "tools/export/export.h"
 #include "tools/import/import.h"
 #include "tools/leave/leave.h"
+#include "tools/remote/download.h"
 #include "tools/restore/load.h"
 #include "tools/restore/log_starts.h"
 #include "tools/restore/restore.h"
@@ -253,6 +256,16 @@ tools::continuous::Reader continuous_reader(Disk& disk, const std::string& direc
   return {.catalog = {.disk = disk, .directory = directory}, .map = map, .print = print_to(stdout)};
 }
 
+Result<tools::TemporaryFile> shared_file(Result<net::MappedFile> file) {
+  if (!file) return file.error();
+  const auto owner = std::make_shared<net::MappedFile>(std::move(file).value());
+  return tools::TemporaryFile{.file = bytes_of(*owner), .owner = owner};
+}
+
+Result<tools::TemporaryFile> spool_file(const tools::Producer& produce) {
+  return shared_file(net::MappedFile::spool(produce));
+}
+
 int refuse_backup_repair() {
   return fail({Errc::invalid_argument, "--dump and --repair need a data directory"}, kNotChecked);
 }
@@ -271,7 +284,19 @@ int run_check_archive(const CommandLine& line, const std::string& path) {
   return report_backup_check(sound);
 }
 
+int run_check_remote(const std::string& remote) {
+  if (const Status valid = tools::check_remote_name(remote); !valid)
+    return fail(valid.error(), kNotChecked);
+  const auto loop = net::EventLoop::open();
+  if (!loop) return fail(loop.error(), kNotChecked);
+  net::UvDisk disk(**loop);
+  program::Rclone store(remote);
+  return report_backup_check(tools::remote::check(
+      {.disk = disk, .store = store, .spool = spool_file, .print = print_to(stdout)}));
+}
+
 int run_check(const CommandLine& line) {
+  if (!line.remote.empty()) return run_check_remote(line.remote);
   if (const auto path = tools::find_archive(line.data_dir, net::exists)) {
     return run_check_archive(line, *path);
   }
@@ -398,13 +423,22 @@ int run_backup(const tools::BackupOptions& options, const ToolContext& context) 
   const auto output = [](std::string_view bytes) {
     return net::write_all(STDOUT_FILENO, bytes, "standard output");
   };
-  return exit_status(tools::run_backup({.disk = context.disk,
-                                        .edge = context.network.edge(options.server),
-                                        .standard_output = output,
-                                        .check_file = check_backup_file,
-                                        .settings = settings,
-                                        .print = print_to(is_streamed ? stderr : stdout)},
-                                       options));
+  program::UploadThread uploads(context.disk, options);
+  program::Rclone store(options.remote);
+  net::UvRng rng;
+  return exit_status(tools::run_backup(
+      {.disk = context.disk,
+       .edge = context.network.edge(options.server),
+       .standard_output = output,
+       .check_file = check_backup_file,
+       .settings = settings,
+       .print = print_to(is_streamed ? stderr : stdout),
+       .uploads = options.remote.empty() ? nullptr : &uploads,
+       .store = &store,
+       .rng = &rng,
+       .spool = spool_file,
+       .map = [](const std::string& path) { return shared_file(net::MappedFile::open(path)); }},
+      options));
 }
 
 int run_status(const tools::StatusOptions& options, const ToolContext& context) {
@@ -424,8 +458,24 @@ Result<tools::continuous::Replayed> replay_backup(Disk& disk, const std::string&
   return tools::continuous::replay(reader, options, rng, clock);
 }
 
+Status visit_remote(Disk& disk, const std::string& remote, const tools::restore::Options& options,
+                    const tools::remote::StateVisitor& visit) {
+  program::Rclone store(remote);
+  net::UvRng rng;
+  net::UvClock clock;
+  return tools::remote::visit_state(
+      {.disk = disk, .store = store, .spool = spool_file, .print = print_to(stdout)}, options, rng,
+      clock, visit);
+}
+
 int run_restore(const tools::restore::Options& options, const ToolContext& context) {
   const tools::Client::Edge edge = context.network.edge(options.filler.target);
+  if (!options.remote.empty()) {
+    return exit_status(visit_remote(
+        context.disk, options.remote, options, [&](const auto& manifest, const auto& keys) {
+          return tools::restore_contents(manifest, keys, edge, options, print_to(stdout));
+        }));
+  }
   const auto path = tools::find_archive(options.directories.front(), net::exists);
   if (!path && !tools::continuous::is_backup(context.disk, options.directories.front()))
     return exit_status(tools::restore::run(context.disk, edge, options, print_to(stdout)));
@@ -490,6 +540,15 @@ int run_verify(const tools::VerifyOptions& options, const ToolContext& context) 
     return *is_same ? EXIT_SUCCESS : EXIT_FAILURE;
   };
   if (options.path.empty()) return verify({});
+  if (options.is_remote) {
+    int status = kNotChecked;
+    const Status read =
+        visit_remote(context.disk, options.path, {}, [&](const auto& manifest, const auto& keys) {
+          status = verify({}, keys, manifest.catalog);
+          return ok();
+        });
+    return read ? status : fail(read.error(), kNotChecked);
+  }
   if (tools::continuous::is_backup(context.disk, options.path)) {
     const auto state = replay_backup(context.disk, options.path, {});
     return state ? verify({}, state->keys, state->manifest.catalog)

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 from support.cluster import FORM_S, ClusterTest
+from support.fixtures.remotes import REMOTE, write_config
 from support.harness import QUORIS, ROOT, clean_environment, start_quoris, wait_until
 
 PARTS = pathlib.Path(ROOT, "scripts/package.d")
@@ -135,15 +136,20 @@ class Services(ClusterTest):
         directory = os.path.join(source.folder, fields["StateDirectory"])
         os.makedirs(directory)
         options = re.sub(r"--from \S+", f"--from 127.0.0.1:{source.port}", options)
+        self.assertIn(fields["Environment"].removeprefix("RCLONE_CONFIG="),
+                      pathlib.Path(ROOT, "docs/backup.md").read_text())
+        environment = {**clean_environment(), "REDISCLI_AUTH": password,
+                       "RCLONE_CONFIG": write_config(pathlib.Path(source.folder))}
         command = fields["ExecStart"].replace("/var/lib", source.folder)
         backup = subprocess.Popen([QUORIS, *command.replace("$OPTIONS", options).split()[1:]],
-                                  env={**clean_environment(), "REDISCLI_AUTH": password},
-                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                  env=environment, stdout=subprocess.DEVNULL,
+                                  stderr=subprocess.DEVNULL)
         self.addCleanup(backup.wait)
         self.addCleanup(backup.kill)
-        check = [QUORIS, "check", directory]
-        wait_until(lambda: b" 1 key" in subprocess.run(check, capture_output=True).stdout,
-                   "the backup has the key")
+        for place in (directory, f"--remote={REMOTE}"):
+            wait_until(lambda: b" 1 key" in subprocess.run(
+                [QUORIS, "check", place], env=environment, capture_output=True).stdout,
+                "the backup has the key", 60)
 
 
 del ClusterTest

@@ -7,11 +7,12 @@ RUN /source/scripts/package && mv /source/build/quoris_*.deb /quoris.deb
 FROM debian:12-slim
 # The user's number is fixed, so that volumes and Kubernetes can name it.
 # The tools need CA certificates for managed services, and the chart's stop hook needs openssl.
+# rclone uploads backups.
 RUN --mount=type=bind,from=build,source=/quoris.deb,target=/tmp/quoris.deb \
     groupadd --system --gid 6379 quoris && \
     useradd --system --uid 6379 --gid 6379 --home-dir /var/lib/quoris --shell /usr/sbin/nologin quoris && \
     apt-get update && \
-    apt-get install -y --no-install-recommends /tmp/quoris.deb ca-certificates openssl && \
+    apt-get install -y --no-install-recommends /tmp/quoris.deb ca-certificates openssl rclone && \
     rm -rf /var/lib/apt/lists/*
 
 USER 6379:6379

@@ -3,6 +3,7 @@
 /^Documentation=/s|README|docs/backup|
 /^Type=/c\
 Type=exec\
+Environment=RCLONE_CONFIG=/etc/quoris/rclone.conf\
 EnvironmentFile=/etc/default/quoris-backup-%i
 /^ExecStart=/s| .*| backup --follow $OPTIONS /var/lib/quoris-backup/%i|
 /^\(WorkingDirectory\|StateDirectory\)=/s|$|-backup/%i|

@@ -47,6 +47,11 @@ void write_standby_lag(const Scrape& scrape, MetricWriter& out) {
   if (lag_ms >= 0) out.add(as_seconds(lag_ms * kUsPerMs));
 }
 
+void write_remote_lag(const Scrape& scrape, MetricWriter& out) {
+  if (const auto lag_s = scrape.node.followers->worst_backup_report().remote_lag_s)
+    out.add(as_number(*lag_s));
+}
+
 constexpr auto kFollowingMetrics = std::to_array<Metric>({
     {.name = "quoris_followers",
      .help = "Servers and backups that follow this node or its cluster.",
@@ -62,6 +67,9 @@ constexpr auto kFollowingMetrics = std::to_array<Metric>({
      .help = "Full syncs that this node has served.",
      .value =
          [](const Scrape& scrape) { return as_number(scrape.node.followers->stats().full_syncs); }},
+    {.name = "quoris_backup_remote_lag_seconds",
+     .help = "Age of the newest state in the remote of a backup that follows this node.",
+     .write = &write_remote_lag},
     {.name = "quoris_disk_backlog_bytes",
      .help = "Size of this node's files for followers that fall behind.",
      .value =

@@ -22,9 +22,13 @@ Result<MappedFile> MappedFile::open(const std::string& path) {
   return map(file.get(), path);
 }
 
-Result<MappedFile> MappedFile::spool(const std::function<Status(const Sink&)>& produce) {
+std::string MappedFile::spool_directory() {
   const char* const chosen = std::getenv("TMPDIR");
-  const std::string directory = chosen != nullptr && *chosen != '\0' ? chosen : "/var/tmp";
+  return chosen != nullptr && *chosen != '\0' ? chosen : "/var/tmp";
+}
+
+Result<MappedFile> MappedFile::spool(const std::function<Status(const Sink&)>& produce) {
+  const std::string directory = spool_directory();
   const std::string name = "a temporary file in " + directory + " (TMPDIR)";
   std::string path = directory + "/quoris-XXXXXX";
   const FileDescriptor file(mkostemp(path.data(), O_CLOEXEC));

@@ -19,6 +19,7 @@ class MappedFile {
   [[nodiscard]] static Result<MappedFile> spool(const std::function<Status(const Sink&)>& produce);
 
   [[nodiscard]] static Result<MappedFile> spool_standard_input();
+  [[nodiscard]] static std::string spool_directory();
 
   // Removes the pages of these bytes from the resident set. REQUIRES: they are of a mapped file.
   static void page_out(std::string_view bytes);

@@ -14,8 +14,8 @@ namespace quoris::program {
 // Returns a function that prints one line and flushes it.
 inline auto print_to(std::FILE* file) {
   return [file](std::string_view text) {
-    std::fwrite(text.data(), 1, text.size(), file);
-    std::fputc('\n', file);
+    const std::string line = std::string(text) + '\n';  // one call, because threads share the file
+    std::fwrite(line.data(), 1, line.size(), file);
     std::fflush(file);
   };
 }

@@ -88,6 +88,7 @@ class Directory {
   size_t prune(uint64_t bytes_max, const Pruner::InUse& in_use = {}) {
     BackupOptions limits;
     limits.bytes_max = bytes_max;
+    limits.release_ms = release_ms;
     Pruner pruner(catalog_, limits, [](std::string_view /*line*/) {});
     REQUIRE(pruner.prune(kStartS * 1'000, in_use));
     return catalog_.bases.size();
@@ -96,6 +97,7 @@ class Directory {
   sim::SimEnv env{1};
   restore::Options options;
   std::string printed;
+  int64_t release_ms = 0;
 
  private:
   Catalog catalog_{.disk = env.disk(), .directory = "backup"};
@@ -202,7 +204,12 @@ TEST_CASE_METHOD(Directory, "continuous backup: an emptied source doesn't displa
   add_base(10, 'B', true);
   CHECK(prune(8'000) == 2);
   CHECK(restored(at(1)) == "Aa");
+  release_ms = kStartS * 1'000;
+  CHECK(prune(8'000) == 2);
   add({"SET b " + std::string(2'000, 'v')});
+  release_ms = 0;
+  CHECK(prune(8'000) == 2);
+  release_ms = kStartS * 1'000;
   CHECK(prune(8'000) == 1);
   CHECK(env.disk().bytes_used() < 3'000);
   CHECK(restored() == "Bb");

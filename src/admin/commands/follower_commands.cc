@@ -72,8 +72,14 @@ void handle_replconf(NodeContext& context) {
     const std::string_view name = context.argument(i);
     const std::string_view value = context.argument(i + 1);
     // These two have no reply.
-    if (command::is(name, "ack"))
+    if (command::is(name, "ack")) {
+      if (context.count() == i + 6 && command::is(context.argument(i + 2), "backup-held")) {
+        followers.note_backup_report(session,
+                                     {.holds_state = context.argument(i + 3) == "1",
+                                      .remote_lag_s = parse_uint64(context.argument(i + 5))});
+      }
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
+    }
     if (command::is(name, "getack")) return;
     if (command::is(name, "backup-refused")) {
       followers.note_refusing_backup();

@@ -93,6 +93,8 @@ enum class Condition : uint8_t {
   follower_silent,
   follower_lagging,
   backup_refused,
+  backup_remote_lagging,
+  backup_gap,
 
   setting_pending,
   setting_overridden,

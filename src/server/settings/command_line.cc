@@ -273,12 +273,17 @@ Result<CommandLine> parse_check_config(std::span<const std::string> arguments) {
   return line;
 }
 
-constexpr std::string_view kCheckUsage = "usage: quoris check DIR [--dump | --repair]";
+constexpr std::string_view kCheckUsage =
+    "usage: quoris check DIR [--dump | --repair] | --remote NAME:PATH";
 
 Result<CommandLine> parse_check(std::span<const std::string> arguments) {
   if (const Status valid = refuse_urls(arguments); !valid) return valid.error();
   CommandLine line;
   line.action = CommandLine::Action::check;
+  if (arguments.size() == 2 && arguments[0] == "--remote") line.remote = arguments[1];
+  if (arguments.size() == 1 && arguments[0].starts_with("--remote="))
+    line.remote = arguments[0].substr(arguments[0].find('=') + 1);
+  if (!line.remote.empty()) return line;
   for (const std::string& argument : arguments) {
     if (argument == "--help") {
       line.action = CommandLine::Action::check_help;
@@ -483,6 +488,7 @@ std::string check_help_text() {
       "Verifies each file of a data directory, including the cluster files, and changes nothing.\n"
       "Exit status: 0 intact, 1 damaged, 2 the check could not run.\n"
       "DIR may also be a backup from `quoris backup`: its directory, its file, or - for a pipe.\n\n"
+      "  --remote  downloads and verifies all backups in this remote of rclone\n"
       "  --dump    prints the log, one JSON object per mutation\n"
       "  --repair  drops the damaged parts, and keeps the originals in DIR/damaged-<n>;\n"
       "            never changes the cluster files\n",

@@ -70,6 +70,7 @@ struct CommandLine {
   std::vector<std::string> includes;    // --include
   std::vector<Assignment> assignments;  // in the order of the flags
   std::string data_dir;                 // of the checks and of `recover`
+  std::string remote;                   // check --remote
   bool accepts_empty = false;           // recover --empty
   bool accepts_partial = false;         // recover --partial
   std::vector<std::string> rest;        // for a subcommand that reads its own options

@@ -1,5 +1,7 @@
 #include "sites/followers/followers.h"
 
+#include <algorithm>
+
 #include "base/units.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
@@ -56,6 +58,7 @@ void Followers::acknowledge(const Session& session, uint64_t offset) {
 void Followers::forget(const Session& session) {
   handshakes_.erase(session.id());
   followers_.erase(session.id());
+  backup_reports_.erase(session.id());
 }
 
 void Followers::tick() {
@@ -84,8 +87,21 @@ bool Followers::has_refusing_backup() const {
   return refused_until_ns_ != 0 && parts_.runtime.env().clock.monotonic_ns() < refused_until_ns_;
 }
 
+void Followers::note_backup_report(const Session& session, const BackupReport& report) {
+  backup_reports_[session.id()] = report;
+}
+
+Followers::BackupReport Followers::worst_backup_report() const {
+  BackupReport worst;
+  for (const auto& [id, report] : backup_reports_) {
+    worst.holds_state = worst.holds_state || report.holds_state;
+    worst.remote_lag_s = std::max(worst.remote_lag_s, report.remote_lag_s);
+  }
+  return worst;
+}
+
 void Followers::report_tables(TableSizes& tables) const {
-  tables.add("followers", handshakes_.size());
+  tables.add("followers", handshakes_.size() + backup_reports_.size());
   tables.add("full_copies", copies_.count());
   tables.add("full_copy_file_bytes", copies_.file_bytes());
 }

@@ -46,6 +46,15 @@ class Followers {
   void note_refusing_backup();
   [[nodiscard]] bool has_refusing_backup() const;
 
+  // What a continuous backup says with each acknowledgement.
+  struct BackupReport {
+    bool holds_state = false;  // the one before a gap
+    std::optional<uint64_t> remote_lag_s = std::nullopt;
+  };
+
+  void note_backup_report(const Session& session, const BackupReport& report);
+  [[nodiscard]] BackupReport worst_backup_report() const;
+
   [[nodiscard]] FollowerStats& stats() { return stats_; }
 
   void report_tables(TableSizes& tables) const;
@@ -60,6 +69,7 @@ class Followers {
   FollowerReports reports_;
   std::map<SessionId, FollowerHandshake> handshakes_;
   std::map<SessionId, Follower> followers_;
+  std::map<SessionId, BackupReport> backup_reports_;
   uint64_t refused_until_ns_ = 0;
 };
 

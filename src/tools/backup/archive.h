@@ -26,6 +26,15 @@ namespace quoris::tools {
 // The archive's name in a backup directory.
 inline constexpr std::string_view kArchiveName = "quoris-backup.zst";
 
+// A file that is mapped while `owner` lives.
+struct TemporaryFile {
+  FileBytes file = {};
+  std::shared_ptr<void> owner = nullptr;
+};
+
+// Keeps what the producer writes in a temporary file.
+using Spooler = std::function<Result<TemporaryFile>(const Producer&)>;
+
 struct Manifest {
   uint64_t began_s = 0;  // Unix time
   uint64_t keys = 0;

@@ -9,6 +9,7 @@
 #include "tools/backup/source.h"
 #include "tools/continuous/follow.h"
 #include "tools/export/export.h"
+#include "tools/remote/single.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
 
@@ -26,12 +27,33 @@ class BackupRun {
       : env_(environment), options_(options), source_(environment, options) {}
 
   Status run() {
-    Status done = options_.directory == "-" ? attempt(env_.standard_output) : write_directory();
+    const bool has_remote = !options_.remote.empty();
+    Status ready = has_remote ? remote::check_remote(*env_.store, options_) : ok();
+    // An absent store does not prevent the local backup.
+    if (!ready && (ready.error().code != Errc::io || options_.directory.empty())) return ready;
+    Status done = options_.directory == "-"    ? attempt(env_.standard_output)
+                  : options_.directory.empty() ? write_temporary()
+                                               : write_directory();
     if (done) env_.print("backed up " + describe_contents(manifest_));
-    return done;
+    if (!done || !has_remote) return done;
+    if (!ready) ready = remote::check_remote(*env_.store, options_);
+    if (!ready) return ready;
+    if (!options_.directory.empty())
+      archive_ = env_.map(persistence::join(options_.directory, kArchiveName));
+    if (!archive_) return archive_.error();
+    return remote::upload_single(env_, options_, archive_->file, began_ms_);
   }
 
  private:
+  Status write_temporary() {
+    return with_retries([this]() -> Status {
+      archive_ = env_.spool([this](const ByteSink& sink) { return attempt(sink); });
+      if (!archive_) return archive_.error();
+      const Result<Archive> read_back = Archive::open(archive_->file);
+      return read_back ? ok() : Status(read_back.error());
+    });
+  }
+
   Status write_directory() {
     const std::string& directory = options_.directory;
     if (Status made = env_.disk.make_directory(directory); !made) return made;
@@ -56,14 +78,20 @@ class BackupRun {
   }
 
   Status write_file(const std::string& path) {
+    return with_retries([&] {
+      return write_whole_file(env_.disk, path, [&](const ByteSink& sink) {
+        const Status written = attempt(sink);
+        return written ? env_.check_file(path + ".part") : written;
+      });
+    });
+  }
+
+  Status with_retries(const std::function<Status()>& write) {
     const uint64_t patience_us = options_.server.client.patience_us;
     progress_us_ = env_.edge.monotonic_us();
     for (int attempts = 1;; ++attempts) {
       may_retry_ = false;
-      Status done = write_whole_file(env_.disk, path, [&](const ByteSink& sink) {
-        const Status written = attempt(sink);
-        return written ? env_.check_file(path + ".part") : written;
-      });
+      Status done = write();
       const uint64_t pause_us = kBackupPauseUs * static_cast<uint64_t>(attempts);
       const bool is_stalled = env_.edge.monotonic_us() + pause_us > progress_us_ + patience_us;
       if (done || !may_retry_ || attempts == kBackupAttempts || is_stalled) return done;
@@ -76,6 +104,7 @@ class BackupRun {
   Status attempt(const ByteSink& sink) {
     const Result<HostPort> address = source_.read_metadata(manifest_);
     if (!address) return address.error();
+    began_ms_ = env_.edge.wall_ms();
     ArchiveWriter writer(sink);
     const Download download = download_dump(
         env_.edge, source_.client.at(*address),
@@ -93,20 +122,51 @@ class BackupRun {
   const BackupOptions& options_;
   BackupSource source_;
   Manifest manifest_;
+  Result<TemporaryFile> archive_ = TemporaryFile();  // for the upload
+  int64_t began_ms_ = 0;
   uint64_t progress_us_ = 0;
   bool has_failed_over_ = false;
   bool may_retry_ = false;
 };
 
+Status read_remote_flags(const Arguments& arguments, BackupOptions& options) {
+  for (const std::string_view flag : {"init", "unencrypted", "upload-interval"}) {
+    if (arguments.has(flag) && options.remote.empty())
+      return arguments.error(fmt::format("--{} needs --remote", flag));
+  }
+  if (!options.remote.empty() && options.directory == "-")
+    return arguments.error("--remote can't be combined with standard output");
+  options.starts_remote = arguments.has("init");
+  options.is_unencrypted = arguments.has("unencrypted");
+  if (options.upload_interval_ms <= kMsPerMinute) return ok();
+  return arguments.error("--upload-interval may be at most 1m");
+}
+
+// A service keeps its flags, so a time that moves would release the states before later gaps.
+Status read_release_flag(const Arguments& arguments, BackupOptions& options) {
+  if (!arguments.has("release")) return ok();
+  constexpr int64_t kAnotherNowMs = int64_t{1} << 40;
+  const std::string time = arguments.last("release");
+  options.release_ms = restore::parse_time(time, kAnotherNowMs).value_or(0);
+  if (options.release_ms > 0 && restore::parse_time(time, 2 * kAnotherNowMs) == options.release_ms)
+    return ok();
+  return arguments.error("--release needs the date and time that the backup has logged");
+}
+
 Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
-  for (const std::string_view flag : {"retention", "base-interval", "max-size-mb", "new-source"}) {
+  options.has_retention = arguments.has("retention");
+  if (options.has_retention && !options.follows && options.remote.empty())
+    return arguments.error("--retention needs --follow or --remote");
+  for (const std::string_view flag :
+       {"base-interval", "max-size-mb", "new-source", "release", "upload-interval"}) {
     if (arguments.has(flag) && !options.follows)
       return arguments.error(fmt::format("--{} needs --follow", flag));
   }
-  if (options.follows && options.directory == "-")
+  if (options.follows && (options.directory == "-" || options.directory.empty()))
     return arguments.error("--follow needs a directory");
   for (const auto& [flag, value] : {std::pair{"retention", &options.retention_ms},
-                                    std::pair{"base-interval", &options.base_interval_ms}}) {
+                                    std::pair{"base-interval", &options.base_interval_ms},
+                                    std::pair{"upload-interval", &options.upload_interval_ms}}) {
     if (!arguments.has(flag)) continue;
     *value = restore::parse_duration(arguments.last(flag)).value_or(0);
     if (*value < kMsPerSecond)
@@ -118,7 +178,7 @@ Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
     return arguments.error("--max-size-mb must be at least 1");
   options.bytes_max = *megabytes << 20;
   options.new_source = arguments.last("new-source");
-  return ok();
+  return read_release_flag(arguments, options);
 }
 
 }  // namespace
@@ -126,18 +186,28 @@ Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
 Syntax backup_syntax() {
   return {
       .command = "backup",
-      .usage = "--from HOST:PORT DIR|- [option]...",
+      .usage = "--from HOST:PORT DIR|- [--remote NAME:PATH] [option]...",
       .about =
           "Backs up a running node or its whole cluster: keys, functions, users and\n"
           "cluster-wide settings, with whole transactions. DIR is a new or empty directory;\n"
-          "- is standard output. `quoris check` verifies a backup; `quoris restore` loads it.\n",
+          "- is standard output. `quoris check` verifies a backup; `quoris restore` loads it.\n"
+          "With --remote, a single backup needs no DIR.\n",
       .operands_max = 1,
       .flags = {
           kFromFlag,
           {"data-only", "", "leaves out users and settings"},
           {"follow", "",
            "keeps the backup current until it is stopped, and resumes one that is in DIR"},
-          {"retention", "DURATION", "with --follow: how far back a restore can go; by default 1d"},
+          {"remote", "NAME:PATH", "also keeps the backup in this `crypt` remote of rclone"},
+          {"init", "", "with --remote: starts an empty remote, unless DIR has uploaded before"},
+          {"unencrypted", "", "with --remote: accepts a remote that doesn't encrypt"},
+          {"upload-interval", "DURATION",
+           "with --follow and --remote: the time between uploads; by default 20s"},
+          {"retention", "DURATION",
+           "with --follow: how far back a restore can go; by default 1d. With only --remote: "
+           "removes older single backups there"},
+          {"release", "TIME",
+           "with --follow: lets the states before the gaps up to this time expire"},
           {"base-interval", "DURATION",
            "with --follow: the time between full copies; by default 6h"},
           {"new-source", "ID",
@@ -148,15 +218,19 @@ Syntax backup_syntax() {
 }
 
 Result<BackupOptions> backup_options(const Arguments& arguments) {
-  if (arguments.operands.empty())
+  const Result<std::string> remote = arguments.remote();
+  if (!remote) return remote.error();
+  if (arguments.operands.empty() && remote->empty())
     return arguments.error("name a new directory, or - for standard output");
   const Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
   if (!server) return server.error();
-  BackupOptions options{.directory = arguments.operands.front(),
+  BackupOptions options{.directory = arguments.operands.empty() ? "" : arguments.operands.front(),
                         .server = *server,
+                        .remote = *remote,
                         .is_data_only = arguments.has("data-only"),
                         .follows = arguments.has("follow")};
   if (const Status read = read_follow_flags(arguments, options); !read) return read.error();
+  if (const Status read = read_remote_flags(arguments, options); !read) return read.error();
   return options;
 }
 

@@ -128,6 +128,23 @@ Result<uint64_t> Arguments::number(std::string_view flag, uint64_t otherwise) co
   return error(fmt::format("--{} needs a whole number", flag));
 }
 
+Status check_remote_name(std::string_view remote) {
+  if (!remote.empty() && remote.front() != ':' && remote.front() != '-' &&
+      remote.substr(0, remote.find(':')).find(',') == std::string::npos &&
+      remote.find("://") == std::string::npos) {
+    return ok();
+  }
+  return Error{Errc::invalid_argument,
+               "--remote needs NAME:PATH, where NAME is a remote in the configuration of rclone"};
+}
+
+Result<std::string> Arguments::remote() const {
+  if (all("remote").size() > 1) return error("--remote is given twice");
+  const Status valid = has("remote") ? check_remote_name(last("remote")) : ok();
+  if (!valid) return error(valid.error().message);
+  return last("remote");
+}
+
 Result<KeySelection> Arguments::selection() const {
   KeySelection selected{.patterns = all("match"), .databases = {}};
   for (const std::string& word : all("db")) {

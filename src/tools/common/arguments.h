@@ -38,6 +38,8 @@ inline constexpr Flag kFromFlag = {
 inline constexpr Flag kToFlag = {"to", "ADDRESS", kFromFlag.help};
 inline constexpr Flag kReplaceFlag = {"replace", "",
                                       "overwrites existing keys, and keeps the others"};
+inline constexpr Flag kRemoteFlag = {"remote", "NAME:PATH",
+                                     "reads the backup from this remote of rclone"};
 inline constexpr Flag kNoVerifyFlag = {"no-verify", "", "skips reading the keys back at the end"};
 
 struct Endpoint {
@@ -61,6 +63,9 @@ struct Arguments {
   [[nodiscard]] std::string last(std::string_view flag) const;
   [[nodiscard]] Result<uint64_t> number(std::string_view flag, uint64_t otherwise) const;
 
+  // Returns --remote, or an empty string.
+  [[nodiscard]] Result<std::string> remote() const;
+
   // Reads --match and --db.
   [[nodiscard]] Result<KeySelection> selection() const;
 
@@ -77,6 +82,9 @@ struct Arguments {
 // `words` follow the subcommand's name. With --help, unknown words are no error.
 [[nodiscard]] Result<Arguments> parse_arguments(std::span<const std::string> words,
                                                 const Syntax& syntax);
+
+// Refuses the forms in which rclone takes settings, and so secrets, as part of a remote's name.
+[[nodiscard]] Status check_remote_name(std::string_view remote);
 
 [[nodiscard]] std::string help_for(const Syntax& syntax);
 

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "base/planted.h"
 #include "persistence/identity.h"
 #include "persistence/paths.h"
 #include "persistence/segment.h"
@@ -16,10 +17,6 @@
 namespace quoris::tools::continuous {
 
 namespace {
-
-std::string journal_prefix(uint64_t history) {
-  return fmt::format("{}{:06}-", persistence::kJournalPrefix, history);
-}
 
 // Reads the numbers behind the dashes of any name.
 Base numbers_in_name(std::string_view name) {
@@ -35,6 +32,24 @@ Base numbers_in_name(std::string_view name) {
 
 std::string Base::name() const {
   return fmt::format("base-{:06}-{:020}-{}.zst", history, offset, time_ms);
+}
+
+std::string journal_prefix(uint64_t history) {
+  return fmt::format("{}{:06}-", persistence::kJournalPrefix, history);
+}
+
+bool is_held(std::span<const Base> bases, size_t base, int64_t release_ms) {
+  if (QUORIS_PLANTED("loss: a backup prunes the state before a gap")) return false;
+  return base + 1 < bases.size() && bases[base + 1].history != bases[base].history &&
+         bases[base].time_ms != release_ms && bases[base + 1].time_ms > release_ms;
+}
+
+int64_t newest_held_ms(std::span<const Base> bases, int64_t release_ms) {
+  int64_t time_ms = 0;
+  for (size_t base = 0; base < bases.size(); ++base) {
+    if (is_held(bases, base, release_ms)) time_ms = std::max(time_ms, bases[base].time_ms);
+  }
+  return time_ms;
 }
 
 Status Catalog::load() {
@@ -55,7 +70,7 @@ Status Catalog::load() {
                (is_journal && name.ends_with(persistence::kTemporarySuffix))) {
       leftovers.push_back(name);
     } else if (name != "LOCK" && name != kMembersFileName && name != kSourceFileName &&
-               !name.starts_with(kUsersLogName)) {
+               !name.starts_with(kUsersLogName) && !name.starts_with(kRemoteFileName)) {
       foreign.push_back(name);
     }
   }

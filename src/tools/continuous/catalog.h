@@ -4,15 +4,21 @@
 //   journal-HISTORY-OFFSET.qjnl    see persistence/journal_files.h
 //   quoris.members, quoris.source  see members_file.h
 //   quoris.users-log               see users_log.h
+//   quoris.remote                  see tools/remote/claim.h
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "base/fields.h"
 #include "persistence/journal_files.h"
 
 namespace quoris::tools::continuous {
+
+inline constexpr std::string_view kRemoteFileName = "quoris.remote";
 
 struct Base {
   uint64_t history = 0;
@@ -20,7 +26,20 @@ struct Base {
   int64_t time_ms = 0;
 
   [[nodiscard]] std::string name() const;
+
+  bool operator==(const Base&) const = default;
+
+  static constexpr FieldList<&Base::history, &Base::offset, &Base::time_ms> kFields{};
 };
+
+[[nodiscard]] std::string journal_prefix(uint64_t history);
+
+// The last base before a gap is *held*: with its journal, it may be the only copy of lost data.
+// `release_ms` releases it if that is its own time, or if the gap had ended by then.
+[[nodiscard]] bool is_held(std::span<const Base> bases, size_t base, int64_t release_ms);
+
+// Returns the time that releases all held bases, or 0 if there is none.
+[[nodiscard]] int64_t newest_held_ms(std::span<const Base> bases, int64_t release_ms);
 
 struct Catalog {
   Disk& disk;

@@ -45,6 +45,9 @@ class BackupFollower {
       return directory_in_use(options_.directory, catalog_.foreign.front());
     const auto lock = env_.disk.lock(options_.directory);
     if (!lock) return lock.error();
+    if (options_.release_ms > env_.edge.wall_ms())
+      return Error{Errc::invalid_argument, "--release needs a time in the past"};
+    if (!start_uploads()) return disk_;
     if (const Status read = users_.load(catalog_); !read)
       log("WARNING: the earlier changes of users are lost: " + read.error().message);
     saved_members_ = read_members_file(env_.disk, options_.directory);
@@ -57,7 +60,7 @@ class BackupFollower {
       has_answered = has_answered || address;
       const Error ended = address ? follow_at(*address).error() : address.error();
       if (journal_) check_disk(journal_->sync());
-      if (!disk_) return disk_;
+      if (!check_uploads()) return disk_;
       if (!has_answered || (!has_streamed_ && ended.code != Errc::io)) return ended;
       if (std::exchange(problem_, ended.message) != ended.message) log_retry(ended.message);
       source_.try_last(address ? *address : source_.client.addresses.front());
@@ -89,7 +92,7 @@ class BackupFollower {
     log(fmt::format("trying again: {}", why));
   }
 
-  // The first failure of the local disk ends the program.
+  // The first failure of the local disk ends the program, and so does a refused remote.
   bool check_disk(Status status) {
     if (disk_) disk_ = std::move(status);
     return disk_.has_value();
@@ -117,6 +120,38 @@ class BackupFollower {
     const Status saved = write_members_file(env_.disk, options_.directory, source_.known());
     if (!saved) return log("WARNING: cannot save the list of members: " + saved.error().message);
     saved_members_ = source_.known();
+    if (env_.uploads != nullptr) env_.uploads->wake();
+  }
+
+  // --- the remote -------------------------------------------------------------------------------
+
+  // A full copy is expensive for the source, so a new backup briefly waits for a refusal.
+  bool start_uploads() {
+    if (env_.uploads == nullptr) return true;
+    env_.uploads->start();
+    const uint64_t until_us = env_.edge.monotonic_us() + 5 * kUsPerSecond;
+    while (check_uploads() && catalog_.bases.empty() && !uploads_.has_tried &&
+           env_.edge.monotonic_us() < until_us) {
+      env_.edge.pause(kFirstPauseUs / 2);
+    }
+    return disk_.has_value();
+  }
+
+  bool check_uploads() {
+    if (env_.uploads != nullptr) uploads_ = env_.uploads->status();
+    return check_disk(uploads_.refusal);
+  }
+
+  // Returns true if a state before a gap is held, here or at the remote.
+  bool report_held_states() {
+    const int64_t held_ms =
+        std::max(newest_held_ms(catalog_.bases, options_.release_ms), uploads_.held_ms);
+    if (std::exchange(held_ms_, held_ms) != held_ms && held_ms != 0) {
+      log("WARNING: keeping the state before a gap. Restore what you need, and then restart the "
+          "backup with --release " +
+          restore::format_time(held_ms));
+    }
+    return held_ms != 0;
   }
 
   // --- the stream -------------------------------------------------------------------------------
@@ -242,9 +277,15 @@ class BackupFollower {
   // The source hears only of durable bytes.
   void acknowledge() {
     if (stream_ == nullptr || env_.edge.monotonic_us() < acknowledge_at_us_) return;
-    if (!check_disk(journal_->sync())) return;
+    if (!check_disk(journal_->sync()) || !check_uploads()) return;
     acknowledge_at_us_ = env_.edge.monotonic_us() + kUsPerSecond;
-    stream_->send({"REPLCONF", "ACK", std::to_string(journal_->end())});
+    const int64_t current_ms =
+        uploads_.current_ms != 0 ? uploads_.current_ms : catalog_.bases.front().time_ms;
+    const int64_t lag_s = std::max<int64_t>(env_.edge.wall_ms() - current_ms, 0) / kMsPerSecond;
+    // The source raises the alerts. Redis and older releases ignore the words after the offset.
+    stream_->send({"REPLCONF", "ACK", std::to_string(journal_->end()), "backup-held",
+                   report_held_states() ? "1" : "0", "remote-lag",
+                   env_.uploads != nullptr ? std::to_string(lag_s) : "none"});
     stream_->flush();
   }
 
@@ -278,6 +319,7 @@ class BackupFollower {
     if (!received || !check_disk(done)) return done;
     log("new base: " + describe_contents(manifest_));
     check_disk(prune());
+    if (env_.uploads != nullptr) env_.uploads->wake();
     return disk_;
   }
 
@@ -316,6 +358,7 @@ class BackupFollower {
     const uint64_t now_us = env_.edge.monotonic_us();
     const bool has_grown =
         unpruned_bytes_ > std::min(pruner_.size_limit() / 16, kPruneIntervalBytes);
+    if (has_grown && env_.uploads != nullptr) env_.uploads->wake();
     if ((has_grown || now_us >= prune_at_us_) && !check_disk(prune())) return;
     const Base& newest = catalog_.bases.back();
     // Only a base lets older journal files go, but it saves nothing if it is larger than they are.
@@ -340,9 +383,11 @@ class BackupFollower {
   Status prune(std::string unfinished_base = {}) {
     unpruned_bytes_ = 0;
     prune_at_us_ = env_.edge.monotonic_us() + kPruneIntervalUs;
-    Status done = pruner_.prune(env_.edge.wall_ms(),
-                                {.journal = stream_ != nullptr ? journal_.get() : nullptr,
-                                 .base = std::move(unfinished_base)});
+    Status done = pruner_.prune(
+        env_.edge.wall_ms(),
+        {.journal = stream_ != nullptr ? journal_.get() : nullptr,
+         .base = std::move(unfinished_base),
+         .uploaded_bases = env_.uploads != nullptr ? &uploads_.uploaded_bases : nullptr});
     if (done && catalog_.bases.empty() && journal_)
       return Error{Errc::not_found, "the bases were removed from " + options_.directory};
     return done;
@@ -367,6 +412,8 @@ class BackupFollower {
   Connection* stream_ = nullptr;
   std::optional<resp::LinkFrameReader> frames_;  // if the stream comes in frames
   UsersLog users_;
+  UploadStatus uploads_;
+  int64_t held_ms_ = 0;  // as last logged
   Status disk_ = ok();
   std::string problem_;
   uint64_t unpruned_bytes_ = 0;

@@ -1,8 +1,9 @@
 // Pruner: removes the oldest bases of a continuous backup, and their journals. The newest base and
-// its journal always stay.
+// the held ones (catalog.h) always stay. Age alone removes none that a remote still lacks.
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,10 +21,11 @@ class Pruner {
   Pruner(Catalog& catalog, const BackupOptions& options, LineSink log)
       : catalog_(catalog), options_(options), log_(std::move(log)) {}
 
-  // The files that are being written.
+  // The files that are being written or uploaded.
   struct InUse {
-    persistence::JournalFiles* journal = nullptr;  // of the newest base
-    std::string base = {};                         // the name of an unfinished one
+    persistence::JournalFiles* journal = nullptr;           // of the newest base
+    std::string base = {};                                  // the name of an unfinished one
+    const std::set<std::string>* uploaded_bases = nullptr;  // null without a remote
   };
 
   // Also reloads the catalog, and removes its leftovers.
@@ -37,15 +39,18 @@ class Pruner {
 
  private:
   [[nodiscard]] Status remove_unneeded(const InUse& in_use);
-  // Returns an empty string if the oldest base stays.
-  [[nodiscard]] std::string_view reason_to_prune(int64_t now_ms, const InUse& in_use) const;
-  [[nodiscard]] bool exceeds_size_limit() const;
-  [[nodiscard]] persistence::JournalFiles oldest_journal() const;
+  // Returns an empty string if the base stays. It is the oldest of its history, and not the newest.
+  [[nodiscard]] std::string_view reason_to_prune(size_t base, int64_t now_ms,
+                                                 const InUse& in_use) const;
+  [[nodiscard]] bool exceeds_size_limit(size_t base) const;
+  [[nodiscard]] bool is_uploaded(size_t base, const InUse& in_use) const;
+  [[nodiscard]] persistence::JournalFiles opened_journal(size_t base) const;
   [[nodiscard]] uint64_t size_of(const std::string& name) const;
 
   Catalog& catalog_;
   const BackupOptions& options_;
   LineSink log_;
+  std::set<std::string> trimmed_;  // bases before which no journal file is left
   uint64_t newest_base_bytes_ = 0;
   uint64_t largest_base_bytes_ = 0;  // so that a flush doesn't lower the default limit
 };

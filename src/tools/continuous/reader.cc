@@ -52,6 +52,7 @@ class TransactionAssembler {
 }  // namespace
 
 Status Reader::open() {
+  if (remote != nullptr) return ok();
   if (Status loaded = catalog.load(); !loaded || !catalog.bases.empty()) return loaded;
   return Error{
       Errc::corrupt,
@@ -60,13 +61,13 @@ Status Reader::open() {
 
 Result<Archive> Reader::open_base(size_t base) const {
   const std::string path = catalog.path_of(catalog.bases[base]);
-  const Result<FileBytes> file = map(path);
+  const Result<FileBytes> file = remote != nullptr ? remote->base(base) : map(path);
   if (!file) return file.error();
   Result<Archive> archive = Archive::open(*file);
   if (!archive) {
     return Error{archive.error().code,
                  fmt::format("{}: {}{}", path, archive.error().message,
-                             base > 0 && catalog.is_continued(base - 1)
+                             base > 0 && catalog.is_continued(base - 1) && remote == nullptr
                                  ? ". Move this file away to replay from the base before it"
                                  : "")};
   }
@@ -75,21 +76,31 @@ Result<Archive> Reader::open_base(size_t base) const {
   return archive;
 }
 
+Status Reader::load_users(size_t base, UsersLog& users) const {
+  if (remote == nullptr) return users.load(catalog);
+  const Result<std::string> text = remote->users_log(base);
+  return text ? users.parse(*text) : Status(text.error());
+}
+
 Status Reader::scan(size_t base, const std::function<bool(const StoredTransaction&)>& visit) const {
   const Base& from = catalog.bases[base];
   persistence::JournalFiles journal = catalog.journal_of(from.history);
-  Status opened = journal.open();
+  Status opened = remote != nullptr ? ok() : journal.open();
   if (!opened && opened.error().code != Errc::corrupt) return opened;
-  if (opened && (journal.empty() || from.offset < journal.begin() || from.offset > journal.end()))
+  if (opened && remote == nullptr &&
+      (journal.empty() || from.offset < journal.begin() || from.offset > journal.end()))
     return Error{Errc::corrupt, "the journal file after " + catalog.path_of(from) + " is missing"};
   const bool is_continued = catalog.is_continued(base);
-  const uint64_t end = is_continued ? catalog.bases[base + 1].offset : journal.end();
+  const uint64_t last = remote != nullptr ? remote->journal_end() : journal.end();
+  const uint64_t end = is_continued ? catalog.bases[base + 1].offset : last;
   TransactionAssembler assembler(from.offset, visit);
+  const auto add = [&](std::string_view bytes, int64_t time_ms) {
+    assembler.add(bytes.substr(0, end - assembler.end()), time_ms);
+  };
   Status read = ok();
   while (read && assembler.wants_more() && assembler.end() < end) {
-    read = journal.read(assembler.end(), [&](std::string_view bytes, int64_t time_ms) {
-      assembler.add(bytes.substr(0, end - assembler.end()), time_ms);
-    });
+    read = remote != nullptr ? remote->read_journal(base, assembler.end(), add)
+                             : journal.read(assembler.end(), add);
     if (Status parsed = assembler.parse(!read || assembler.end() == end); !parsed) read = parsed;
   }
   if (!assembler.wants_more() || (read && is_continued)) return ok();

@@ -54,7 +54,7 @@ class JournalSurvey {
     by_ping_.last = by_arrival_.last = {index, base.offset, base.time_ms};
     Status status = reader.scan(index, [this](const StoredTransaction& transaction) {
       take(transaction);
-      return true;
+      return !by_arrival_.has_passed || !(has_plain_ping_ || by_ping_.has_passed);
     });
     // No PING will follow the last writes before a gap.
     if (status && reader.catalog.ends_in_gap(index) && by_ping_.last.offset > last_ping_end_) {
@@ -170,9 +170,14 @@ class PointChooser {
   [[nodiscard]] Result<RecoveryPoint> before_flush(int64_t now_ms) const {
     int64_t end_ms = 0;
     for (size_t base = bases_.size(); base-- > 0;) {
-      const Result<Archive> archive = reader_.open_base(base);
-      if (!archive) return archive.error();
-      const Findings found = survey(base, archive->manifest().stream_database);
+      Findings found = survey(base);
+      // A base may have to be downloaded, and only the database of a flush depends on it.
+      if (found.flush || !options_.filler.selection.databases.empty()) {
+        const Result<Archive> archive = reader_.open_base(base);
+        if (!archive) return archive.error();
+        if (const uint64_t db = archive->manifest().stream_database; db > 0)
+          found = survey(base, db);
+      }
       end_ms = std::max(end_ms, found.last.time_ms);
       if (base + 1 == bases_.size() && !options_.until) {
         reader_.print(fmt::format("the backup ends at {}, and knows of no later flush",

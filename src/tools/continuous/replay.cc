@@ -49,7 +49,8 @@ Status replay_journal(const Reader& reader, const RecoveryPoint& point, importin
 Result<std::vector<std::string>> users_at(const Reader& reader, const RecoveryPoint& point,
                                           const restore::Options& options, const Archive& base) {
   UsersLog log;
-  if (const Status read = log.load(reader.catalog); !read && options.restores_users) {
+  if (const Status read = options.restores_users ? reader.load_users(point.base, log) : ok();
+      !read) {
     if (!options.is_partial) return read.error();
     reader.print("THE USERS ARE THOSE OF THE BASE: " + read.error().message);
   }
@@ -68,6 +69,8 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
   if (!point) return point.error();
   const Result<Archive> archive = reader.open_base(point->base);
   if (!archive) return archive.error();
+  const Result<std::vector<std::string>> users = users_at(reader, *point, options, *archive);
+  if (!users) return users.error();
   // Shared, because a KeySource must be copyable.
   const std::shared_ptr<store::Store> store = importing::make_store(rng);
   importing::Libraries libraries;
@@ -83,8 +86,6 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
       return Error{Errc::unsupported, what + "\n`restore --partial` restores the rest"};
     reader.print("THE RESTORE MAY LACK WRITES: " + what);
   }
-  const Result<std::vector<std::string>> users = users_at(reader, *point, options, *archive);
-  if (!users) return users.error();
   Manifest manifest{.users = *users, .settings = archive->manifest().settings};
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
   manifest.catalog = store::stored_catalog(*store, false).bytes;
@@ -100,9 +101,10 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
 
 Status check(Reader& reader) {
   if (Status opened = reader.open(); !opened) return opened;
-  if (Status users = UsersLog().load(reader.catalog); !users) return users;
   const std::vector<Base>& bases = reader.catalog.bases;
   for (size_t first = 0, base = 0; base < bases.size(); ++base) {
+    UsersLog users;
+    if (Status read = reader.load_users(base, users); !read) return read;
     const Result<Archive> archive = reader.open_base(base);
     if (!archive) return archive.error();
     reader.print(fmt::format("base of {}: {}", restore::format_time(bases[base].time_ms),

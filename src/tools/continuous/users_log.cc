@@ -9,7 +9,6 @@
 
 #include "base/text.h"
 #include "persistence/paths.h"
-#include "persistence/record_file.h"
 
 namespace quoris::tools::continuous {
 namespace {
@@ -36,10 +35,17 @@ std::map<std::string, std::string> lines_by_name(std::span<const std::string> li
 }  // namespace
 
 Status UsersLog::load(const Catalog& catalog) {
-  entries_.clear();
   const std::string path = persistence::join(catalog.directory, kUsersLogName);
-  const auto record =
-      persistence::read_record(catalog.disk, path, kUsersLogKind, kUsersLogBytesMax);
+  return take(persistence::read_record(catalog.disk, path, kUsersLogKind, kUsersLogBytesMax));
+}
+
+Status UsersLog::parse(std::string_view text) {
+  return text.empty() ? take(persistence::Record())
+                      : take(persistence::parse_record(kUsersLogKind, text));
+}
+
+Status UsersLog::take(const Result<persistence::Record>& record) {
+  entries_.clear();
   if (!record) return record.error().code == Errc::not_found ? ok() : Status(record.error());
   for (const auto& [history, value] : record->fields) {
     std::string_view rest = value;

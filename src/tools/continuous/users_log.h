@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "persistence/record_file.h"
 #include "tools/continuous/catalog.h"
 
 namespace quoris::tools::continuous {
@@ -20,6 +21,8 @@ class UsersLog {
  public:
   // The log is empty without a file.
   [[nodiscard]] Status load(const Catalog& catalog);
+  // Takes the text of the file, or an empty one.
+  [[nodiscard]] Status parse(std::string_view text);
 
   // Returns the lines of ACL LIST as they were before the journal passed `end`, or nothing if this
   // history has no entry from that time.
@@ -38,6 +41,7 @@ class UsersLog {
     std::string line{};  // empty: the user was deleted
   };
 
+  [[nodiscard]] Status take(const Result<persistence::Record>& record);
   void prune(const Base& oldest);
 
   std::vector<Entry> entries_;  // the oldest first

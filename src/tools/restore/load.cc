@@ -29,16 +29,6 @@ Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& fi
   return indexed ? loaded : indexed;
 }
 
-Result<Archive> open_and_describe(FileBytes file, const LineSink& print) {
-  Result<Archive> archive = Archive::open(file);
-  if (!archive) return archive;
-  const Manifest& manifest = archive->manifest();
-  print(fmt::format("backup of {:%F %T} UTC: {}",
-                    fmt::gmtime(static_cast<std::time_t>(manifest.began_s)),
-                    describe_contents(manifest)));
-  return archive;
-}
-
 // These follow the keys, because both can make the target refuse writes.
 Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
                         const restore::Options& options, const LineSink& print) {
@@ -89,6 +79,16 @@ std::string describe_contents(const Manifest& manifest) {
   for (const std::string& cause : manifest.missing_data)
     text += ". WARNING: the source was a standby that lacked data: " + quote_for_display(cause);
   return text;
+}
+
+Result<Archive> open_and_describe(FileBytes file, const LineSink& print) {
+  Result<Archive> archive = Archive::open(file);
+  if (!archive) return archive;
+  const Manifest& manifest = archive->manifest();
+  print(fmt::format("backup of {:%F %T} UTC: {}",
+                    fmt::gmtime(static_cast<std::time_t>(manifest.began_s)),
+                    describe_contents(manifest)));
+  return archive;
 }
 
 Status check_archive(FileBytes file, const LineSink& print) {

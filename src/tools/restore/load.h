@@ -19,6 +19,9 @@ namespace quoris::tools {
 // "5 keys, 1 function library, 2 users and 5 settings".
 [[nodiscard]] std::string describe_contents(const Manifest& manifest);
 
+// Verifies the checksums, and prints the backup's time and contents.
+[[nodiscard]] Result<Archive> open_and_describe(FileBytes file, const LineSink& print);
+
 // Verifies the checksums, and decodes every key.
 [[nodiscard]] Status check_archive(FileBytes file, const LineSink& print);
 

@@ -7,7 +7,7 @@ namespace quoris::tools::restore {
 Syntax syntax() {
   return {
       .command = "restore",
-      .usage = "DIR... --to HOST:PORT [option]...",
+      .usage = "DIR...|--remote NAME:PATH --to HOST:PORT [option]...",
       .about =
           "Writes the keys and functions of a backup into a running server or cluster, and\n"
           "verifies them. DIR is a backup from `quoris backup`: its directory, its file, or -\n"
@@ -15,6 +15,7 @@ Syntax syntax() {
           "copy from scripts/backup; name one for each member.\n",
       .flags = {
           kToFlag,
+          kRemoteFlag,
           kReplaceFlag,
           kNoVerifyFlag,
           {"until", "TIME",
@@ -34,11 +35,15 @@ Syntax syntax() {
 }
 
 Result<Options> parse_options(const Arguments& arguments) {
-  if (arguments.operands.empty()) return arguments.error("name a backup or data directories");
+  const Result<std::string> remote = arguments.remote();
+  if (!remote) return remote.error();
+  if (arguments.operands.empty() == remote->empty())
+    return arguments.error("name a backup or data directories, or else --remote");
   const Result<Filler::Options> filler = filler_options(arguments);
   if (!filler) return filler.error();
   Options options{.directories = arguments.operands,
                   .filler = *filler,
+                  .remote = *remote,
                   .is_partial = arguments.has("partial"),
                   .takes_newest = arguments.has("newest"),
                   .restores_users = arguments.has("users"),

@@ -29,6 +29,7 @@ inline constexpr uint64_t kPartBytes = uint64_t{1} << 30;
 struct Options {
   std::vector<std::string> directories;
   Filler::Options filler;
+  std::string remote = {};    // replaces the directories
   bool is_partial = false;    // what no directory holds is done without
   bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
   bool restores_users = false;

@@ -254,7 +254,7 @@ class VerifyRun {
 Syntax verify_syntax() {
   return {
       .command = "verify",
-      .usage = "SOURCE TARGET [option]...",
+      .usage = "SOURCE|--remote NAME:PATH TARGET [option]...",
       .about =
           "Compares keys, values and TTLs in all databases, and lists the differences. TARGET is\n"
           "the address of a Quoris, Redis or Valkey server, or of any node of a cluster. SOURCE "
@@ -265,7 +265,8 @@ Syntax verify_syntax() {
           "completed.\n",
       .operands_max = 2,
       .takes_addresses = true,
-      .flags = {{"match", "PATTERN", "compares only keys that match; may be repeated"},
+      .flags = {kRemoteFlag,
+                {"match", "PATTERN", "compares only keys that match; may be repeated"},
                 {"db", "NUMBER", "compares only that database; may be repeated"},
                 {"allow-extra", "", "ignores keys that are only in the target"},
                 {"tolerance", "MS", "how far expiry times may differ; by default 1000"},
@@ -274,10 +275,14 @@ Syntax verify_syntax() {
 
 Result<VerifyOptions> verify_options(const Arguments& arguments,
                                      bool (*exists)(const std::string&)) {
-  if (arguments.operands.size() != 2) return arguments.error("name a source and a target");
+  const Result<std::string> remote = arguments.remote();
+  if (!remote) return remote.error();
   VerifyOptions options;
-  const std::string& source = arguments.operands[0];
-  if (source == "-" || exists(source)) {
+  options.is_remote = !remote->empty();
+  if (arguments.operands.size() != (options.is_remote ? 1U : 2U))
+    return arguments.error("name a source and a target");
+  const std::string& source = options.is_remote ? *remote : arguments.operands[0];
+  if (options.is_remote || source == "-" || exists(source)) {
     options.path = source;
   } else if (source.find(':') == std::string::npos && source != "localhost") {
     return arguments.error("the source is neither an existing file nor HOST:PORT");
@@ -286,7 +291,8 @@ Result<VerifyOptions> verify_options(const Arguments& arguments,
     if (!server) return server.error();
     options.source = *server;
   }
-  const Result<Endpoint> target = arguments.endpoint({arguments.operands[1]}, Login::prefer_url);
+  const Result<Endpoint> target =
+      arguments.endpoint({arguments.operands.back()}, Login::prefer_url);
   if (!target) return target.error();
   options.target = *target;
   const Result<KeySelection> selection = arguments.selection();

@@ -9,7 +9,8 @@
 namespace quoris::tools {
 
 struct VerifyOptions {
-  std::string path;  // empty if the source is a server
+  std::string path;        // empty if the source is a server
+  bool is_remote = false;  // `path` names a remote
   Endpoint source;
   Endpoint target;
   KeySelection selection;

@@ -1,0 +1,122 @@
+"""Backups in a remote of rclone. Faults of the store and the retention: tests/tools/remote_test."""
+
+import os
+import re
+import shutil
+import subprocess
+import tarfile
+import unittest
+
+from support.datasets.all_types import fill
+from support.datasets.stored_data import FOLDER
+from support.fixtures.remotes import REMOTE, RemoteTest
+from support.fixtures.tools import call, url
+
+QUICK = ("--remote", REMOTE, "--init", "--upload-interval", "1s")
+
+
+class Remote(RemoteTest):
+    def unpack_sample(self):
+        """A continuous backup of two histories, and a later single one."""
+        with tarfile.open(os.path.join(FOLDER, "remote-layout1.tar.xz")) as archive:
+            archive.extractall(self.folder)
+
+    def test_the_remote_and_its_key_restore_a_lost_site(self):
+        source, = self.site()
+        secret = os.urandom(16).hex().encode()
+        call(source, "SET", secret, secret)
+        self.end(self.follow(source, until="following"))
+        backup = self.follow(source, *QUICK)
+        self.assertNotIn("new base", self.said(), "the directory continues")
+        with source.client() as client:
+            fill(client)
+        call(source, "ACL", "SETUSER", "app", "on", ">word")
+        self.wait_uploaded(source)
+        self.assertIn(b"\nquoris_backup_remote_lag_seconds ", call(source, "METRICS"))
+        self.end(backup)
+        shutil.rmtree(self.backup)
+        self.quoris("restore", *self.remote, "--users", *self.to, says="downloading the journal")
+        self.quoris("verify", url(source), url(self.target), says="no differences")
+        self.assertEqual(call(self.target, "ACL", "LIST"), call(source, "ACL", "LIST"))
+        self.assert_not_in_store(secret, b"piece", b"journal")
+
+    def test_a_remote_that_is_plain_or_looks_empty_is_refused(self):
+        self.unpack_sample()
+        command = ("backup", "--follow", "--from", url(self.target), self.backup, "--remote")
+        for words, error in (((self.folder / "plain", "--init"), "add --unencrypted"),
+                             (("names:plain", "--init"), "add --unencrypted"),
+                             (("unknown:main",), "didn't find section"),
+                             (("wrong:quoris/main",), "empty, or a wrong key"),
+                             ((":s3,secret_access_key=x:main",), "needs NAME:PATH"),
+                             ((REMOTE, "--release", "1 hour ago"), "needs the date and time")):
+            self.quoris(*command, *words, status=1, says=error)
+        self.assertEqual(list(self.backup.glob("base-*")), [])
+        self.quoris("restore", "--remote", "wrong:quoris/main", *self.to, status=1,
+                    says="empty, or a wrong key")
+
+    def test_a_second_backup_stops_and_an_absent_store_stalls_nothing(self):
+        source, = self.site()
+        self.follow(source, *QUICK)
+        self.quoris("backup", "--follow", "--from", url(source), self.folder / "second", *QUICK,
+                    status=1, says="Stop it, or name another remote")
+        config = self.folder / "rclone.conf"
+        config.unlink()
+        os.mkfifo(config)  # rclone hangs at its start
+        call(source, "SET", "late", "while the store hangs")
+        self.wait(lambda: b"store hangs" in max(self.backup.glob("*.qjnl")).read_bytes())
+
+    def test_the_state_before_a_gap_is_held_and_reported(self):
+        source, = self.site()
+        self.end(self.follow(source, until="following"))
+        journal, = self.backup.glob("*.qjnl")
+        journal.write_bytes(b"damaged")
+        backup = self.follow(source, "--retention", "1s", until="--release")
+        self.wait(lambda: b"backup-gap" in call(source, "INFO", "conditions"))
+        self.end(backup)
+        release = re.search(r"--release \S+", self.said())[0].split()
+        self.follow(source, "--retention", "1s", *release, until="following")
+        self.wait(lambda: b"backup-gap" not in call(source, "INFO", "conditions"))
+
+    def test_a_lagging_remote_is_a_condition_while_its_backup_is_connected(self):
+        with self.target.client() as client:
+            client.send("REPLCONF", "ACK", 0, "backup-held", 0, "remote-lag", 121)
+            self.assertIn(b"backup-remote-lagging", client.call("INFO", "conditions"))
+            client.send("REPLCONF", "ACK", 0, "backup-held", 0, "remote-lag", 20)
+            self.assertNotIn(b"backup-remote-lagging", client.call("INFO", "conditions"))
+            self.assertIn(b"\nquoris_backup_remote_lag_seconds 20\n", client.call("METRICS"))
+
+    def test_a_single_backup_needs_no_directory_and_removes_only_older_single_ones(self):
+        self.unpack_sample()
+        source, = self.site()
+        call(source, "SET", "greeting", "new")
+        self.quoris("backup", "--from", url(source), *self.remote, "--retention", "1s")
+        said = self.quoris("check", *self.remote, says="sound")
+        self.assertEqual((said.count(b"backup of"), said.count(b"restorable from")), (1, 2))
+        self.quoris("restore", *self.remote, *self.to)
+        self.assertEqual(call(self.target, "GET", "greeting"), b"new")
+
+    def test_layout_1_is_restored(self):
+        self.unpack_sample()
+        self.quoris("restore", *self.remote, *self.to)
+        self.assertEqual(call(self.target, "GET", "greeting"), b"single")
+        self.quoris("restore", *self.remote, "--until", "2027-01-05T20:59:12.167Z", "--replace",
+                    "--users", *self.to)
+        self.assertEqual(call(self.target, "MGET", "greeting", "order:1"), [b"hello", b"paid"])
+        self.assertIn(b"app", call(self.target, "ACL", "USERS"))
+
+    def test_check_names_a_piece_that_rclone_cannot_decrypt(self):
+        self.unpack_sample()
+        listing = subprocess.check_output(
+            ["rclone", "lsf", "-R", "--files-only", "--format=pe", "offsite:"], text=True)
+        name, stored = min(line.split(";") for line in listing.split() if "/journal-" in line)
+        name, path = name.removeprefix("quoris/main/"), self.store / stored
+        content = path.read_bytes()
+        for damaged in (content[:-1], content[:20]):
+            path.write_bytes(damaged)
+            self.quoris("check", *self.remote, status=1, says=f"DAMAGED: {name} is truncated")
+        path.unlink()
+        self.quoris("check", *self.remote, status=1, says=f"DAMAGED: {name} is missing")
+
+
+if __name__ == "__main__":
+    unittest.main()
