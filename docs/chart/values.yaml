@@ -127,7 +127,8 @@ jobs:
   podAnnotations: {}
 
 backup:
-  mode: nightly # nightly, continuous or none
+  mode: "" # continuous, nightly or none; empty: continuous, unless the release has a nightly backup
+  remoteSecret: "" # with `rclone.conf`, and with `remote`, such as offsite:quoris/main
   schedule: 0 3 * * * # nightly
   keep: 7 # nightly
   maxAgeHours: 26 # nightly: an alert fires if the last backup is older
@@ -135,13 +136,14 @@ backup:
   existingSecret: "" # with `username` and `password`; empty: the user of `jobs`
   retention: 1d # continuous
   newSource: "" # continuous: the id of a recovered or recreated cluster that may continue the backup
+  release: "" # continuous: the time that the backup logs while it keeps the state before a gap
   storage:
     size: 20Gi
     className: ""
 
 # Prepares a restore, which `kubectl create job` starts.
 restore:
-  from: "" # a nightly backup's directory, `latest` of those, or `current` for the continuous one
+  from: "" # a nightly backup's directory, `current` for the continuous one, `latest` of these, or `remote`
   flags: [] # of `quoris restore`
   claim: "" # empty: this release's backup volume
   resources: {} # empty: a node's

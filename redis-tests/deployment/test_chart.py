@@ -145,6 +145,45 @@ class Rendered(unittest.TestCase):
                          ["db-1", "a" * 40, "allow-missing"])
         self.assertIn(f" --new-source {'b' * 40} ", str(container_of(parts["Deployment"])))
 
+    def run_script(self, workload, folder, tool='echo "$@"'):
+        """Runs the pod's script with a stand-in for `quoris`."""
+        shell, flags, script, *arguments = container_of(workload)["command"]
+        return subprocess.run(
+            [shell, flags, f"quoris() {{ {tool}; }}\n{script}", *arguments], cwd=folder, text=True,
+            env={"PATH": os.environ["PATH"], "REMOTE": "far:a b"}, capture_output=True)
+
+    def test_a_new_backup_is_continuous_and_takes_its_remote_from_a_secret(self):
+        time = "2026-03-01T12:30:05.250Z"
+        parts = self.render(backup={"remoteSecret": "far", "release": time},
+                            restore={"from": "remote"})
+        self.assertIn(f"--release {time} --remote far:a b --init",
+                      self.run_script(parts["Deployment"], self.folder()).stdout)
+        self.assertIn("restore --remote=far:a b --to",
+                      self.run_script(parts["CronJob"], self.folder()).stdout)
+        for workload in (parts["Deployment"], parts["CronJob"]):
+            self.assertIn({"name": "remote", "secret": {"secretName": "far"}},
+                          pod_of(workload)["spec"]["volumes"])
+        self.assertNotIn("persistentVolumeClaim", str(parts["CronJob"]), "it may be lost")
+
+    def test_a_nightly_backup_outlives_a_failed_upload_and_starts_its_remote_once(self):
+        job = self.render(backup={"mode": "nightly", "remoteSecret": "far"})["CronJob"]
+        folder = self.folder()
+        tool = '[ $1 = check ] && return; mkdir incomplete; >incomplete/quoris-backup.zst; echo $*'
+        for status, starts in ((1, True), (0, True), (0, False)):
+            done = self.run_script(job, folder, f"{tool}; return {status}")
+            self.assertEqual((done.returncode, "--init" in done.stdout + done.stderr),
+                             (status, starts))
+            kept, = folder.glob("backup-*")
+            shutil.rmtree(kept)
+
+    def test_the_latest_backup_is_the_newest_of_either_kind(self):
+        job, folder = self.render(restore={"from": "latest"})["CronJob"], self.folder()
+        for age, path in enumerate(("current/journal-1.qjnl", "backup-1", "current/journal-2.qjnl",
+                                    "backup-2")):
+            (folder / path).mkdir(parents=True)
+            os.utime(folder / path, (age, age))
+            self.assertIn(f"restore {path.partition('/')[0]} ", self.run_script(job, folder).stdout)
+
     def test_only_surplus_nodes_leave(self):
         self.assertNotIn(("Job", "db-scale-down"), self.objects({"nodes": 5, "previousNodes": 3}))
         script = container_of(self.render(previousNodes=5)["Job"])["command"][-1]
@@ -193,9 +232,10 @@ class Rendered(unittest.TestCase):
         # With --reuse-values, Helm takes the older chart's defaults.
         reusing = shutil.copytree(CHART, self.folder() / "chart")
         shutil.copy(f"{older}/values.yaml", reusing)
-        for values in ({}, {"backup": {"mode": "continuous"},
-                            "monitoring": {"enabled": True, "existingSecret": "prometheus"},
-                            "previousNodes": 4, "global": {"storageClass": "other"}}):
+        for values in ({"backup": {"mode": "nightly"}},
+                       {"backup": {"mode": "continuous"},
+                        "monitoring": {"enabled": True, "existingSecret": "prometheus"},
+                        "previousNodes": 4, "global": {"storageClass": "other"}}):
             values["networkPolicy"] = {"enabled": False}  # its default has changed
             before, after = self.objects(values, older), self.objects(values)
             self.assertEqual(self.objects(values, reusing), after)

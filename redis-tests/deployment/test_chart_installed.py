@@ -94,7 +94,8 @@ class Installed(unittest.TestCase):
         self.login = ["--user", "ops", "--pass", "word"]
         self.plane.helm("install", "quoris", CHART, "--wait", "--set",
                         "nodes=1,users.existingSecret=users,jobs.existingSecret=ops,"
-                        "backup.existingSecret=backup,networkPolicy.enabled=true,"
+                        "backup.mode=nightly,backup.existingSecret=backup,"
+                        "networkPolicy.enabled=true,"
                         "serviceAccount.create=true,commonLabels.team=shop,service.type=NodePort")
         self.write_keys()
         self.run_job("quoris-backup")
@@ -164,7 +165,7 @@ class Installed(unittest.TestCase):
         self.assertNotEqual(self.info("cluster_id"), recovered)
 
     def test_a_sharded_cluster_scales_up_and_down(self):
-        self.upgrade()
+        self.upgrade("backup.mode=none")
         self.wait_rolled_out()
         self.write_keys()
         self.upgrade("nodes=5")

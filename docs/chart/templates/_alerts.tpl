@@ -10,11 +10,11 @@
 {{- end -}}
 groups:
 {{ toYaml $alerts.groups }}
-{{- if ne .Values.backup.mode "none" }}
+{{- if ne (include "quoris.backupMode" .) "none" }}
 - name: quoris-backup
   rules:
   - alert: QuorisBackupStopped
-    {{- if eq .Values.backup.mode "nightly" }}
+    {{- if eq (include "quoris.backupMode" .) "nightly" }}
     {{- $cronJob := printf "{namespace=%q,cronjob=\"%s-backup\"}" .Release.Namespace $name }}
     expr: >-
       time() - (max(kube_cronjob_status_last_successful_time{{ $cronJob }})

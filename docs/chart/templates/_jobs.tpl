@@ -3,6 +3,14 @@
 "$SOURCE" ${LOGIN_USER:+--user "$LOGIN_USER"} $TLS_FLAGS
 {{- end }}
 
+{{/* A release that has a nightly backup keeps it, unless it names a mode. */}}
+{{- define "quoris.backupMode" -}}
+{{- if .Values.backup.mode }}{{ .Values.backup.mode }}
+{{- else if lookup "batch/v1" "CronJob" .Release.Namespace (print (include "quoris.name" .) "-backup") }}nightly
+{{- else }}continuous
+{{- end }}
+{{- end }}
+
 {{/* A quota refuses pods that don't declare the same kinds of resources as the nodes. */}}
 {{- define "quoris.jobResources" -}}
 {{- $small := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "memory" "1Gi") }}
@@ -11,7 +19,7 @@
 
 {{/*
 The template of a pod `name` that runs `script` against the cluster. Optional: `args`, the volume
-`claim`, the Secret `login`, `resources`, `restartPolicy`, and `isHook`.
+`claim`, the Secrets `login` and `remote`, `resources`, `restartPolicy`, and `isHook`.
 */}}
 {{- define "quoris.clientPod" -}}
 {{- $name := include "quoris.name" .root }}
@@ -54,6 +62,11 @@ spec:
         - name: REDISCLI_AUTH
           valueFrom: {secretKeyRef: {{ include "quoris.password" .root }}}
         {{- end }}
+        {{- with .remote }}
+        - {name: RCLONE_CONFIG, value: /etc/quoris-remote/rclone.conf}
+        - name: REMOTE
+          valueFrom: {secretKeyRef: {name: {{ quote . }}, key: remote}}
+        {{- end }}
         {{- if $tls }}
         {{- include "quoris.tlsFlags" .root | nindent 8 }}
         {{- end }}
@@ -62,7 +75,7 @@ spec:
       {{- if .claim }}
       workingDir: /backups
       {{- end }}
-      {{- if or .claim $tls }}
+      {{- if or .claim $tls .remote }}
       volumeMounts:
         {{- if .claim }}
         - {name: backups, mountPath: /backups}
@@ -70,7 +83,17 @@ spec:
         {{- if $tls }}
         - {name: tls, mountPath: /etc/quoris-tls}
         {{- end }}
+        {{- if .remote }}
+        - {name: remote, mountPath: /etc/quoris-remote}
+        - {name: downloads, mountPath: /var/tmp}
+        {{- end }}
   volumes:
+    {{- with .remote }}
+    - name: remote
+      secret: {secretName: {{ quote . }}}
+    - name: downloads
+      emptyDir: {}
+    {{- end }}
     {{- with .claim }}
     - name: backups
       persistentVolumeClaim: {claimName: {{ . }}}

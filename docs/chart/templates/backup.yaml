@@ -3,8 +3,16 @@
 keep_newest() { printf '%s\n' backup-* | head -n "-$1" | xargs -r rm -rv; }
 rm -rf incomplete
 keep_newest {{ int .keep }}
-until said=$(quoris backup --from {{ include "quoris.server" . }} incomplete 2>&1); do
+{{- if .remoteSecret }}
+remote=(--remote "$REMOTE" --retention {{ mul .keep (.maxAgeHours | default 26) }}h)
+[ -e uploaded ] || remote+=(--init)
+{{- end }}
+until said=$(quoris backup --from {{ include "quoris.server" . }} {{ if .remoteSecret }}"${remote[@]}" {{ end }}incomplete 2>&1); do
   echo "$said" >&2
+  {{- if .remoteSecret }}
+  # If only the upload has failed, the backup stays, and the Job fails at the end.
+  if [ -e incomplete/quoris-backup.zst ]; then said= && break; fi
+  {{- end }}
   rm -rf incomplete
   kept=(backup-*)
   [[ ${said,,} =~ 'no space left'|'quota exceeded' && ${#kept[@]} -gt 1 ]] || exit 1
@@ -14,21 +22,26 @@ echo "$said"
 quoris check incomplete
 mv -T incomplete "backup-$(date -u +%Y%m%dT%H%M%SZ)"
 keep_newest {{ int .keep }}
+{{- if .remoteSecret }}
+[ -n "$said" ] && touch uploaded
+{{- end }}
 {{- end }}
 
 {{- define "quoris.backup.continuous" -}}
 # Process 1 ignores a signal for which it has no handler, so the shell passes SIGTERM on.
-quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }} --from {{ include "quoris.server" . }} current &
+quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }}
+  {{- with .release }} --release {{ . }}{{ end }}{{ if .remoteSecret }} --remote "$REMOTE" --init{{ end }} --from {{ include "quoris.server" . }} current &
 trap 'kill $!' TERM
 wait $!
 {{- end }}
 
 {{- $name := print (include "quoris.name" .) "-backup" }}
 {{- $labels := include "quoris.labels" (list .) }}
+{{- $mode := include "quoris.backupMode" . }}
 {{- with .Values.backup }}
-{{- if ne .mode "none" }}
-{{- $script := include (print "quoris.backup." .mode) . }}
-{{- $pod := dict "root" $ "name" "backup" "claim" (print $name "s") "login" .existingSecret "script" $script -}}
+{{- if ne $mode "none" }}
+{{- $script := include (print "quoris.backup." $mode) . }}
+{{- $pod := dict "root" $ "name" "backup" "claim" (print $name "s") "login" .existingSecret "remote" .remoteSecret "script" $script -}}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -38,7 +51,7 @@ metadata:
 spec:
   {{- include "quoris.claim" .storage | nindent 2 }}
 ---
-{{- if eq .mode "nightly" }}
+{{- if eq $mode "nightly" }}
 # A nightly backup of the whole cluster.
 apiVersion: batch/v1
 kind: CronJob
