@@ -339,6 +339,15 @@ class Nodes(Ends):
             cluster.wait_settled()
         self.end_count(cluster, counters)
 
+    def test_a_certificate_admits_no_remote_node_without_a_secret(self):
+        cluster = self.networked_cluster()
+        tls = ("--tls-cluster", "yes", *self.certificates.settings("server"))
+        member, stranger = cluster.add(*tls), cluster.add(*tls)
+        member.begin("--cluster-secret", "")
+        stranger.begin("--cluster-secret", "none")
+        cluster.wait(lambda: "has no cluster-secret" in stranger.output(), "it is refused", JOIN_S)
+        cluster.wait_agreed(1, JOIN_S, among=[member])
+
     def test_rolling_restarts_alone_turn_it_on(self):
         cluster = self.cluster(3, *self.certificates.settings("server"))
         for accepts_plain in ("yes", "no"):
