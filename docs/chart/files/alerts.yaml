@@ -524,6 +524,22 @@ groups:
         annotations:
           summary: >-
             A continuous backup refuses this server, because it has the data of another. Restore what you need. Then restart the backup with the `--new-source` that it logs.
+      - alert: QuorisBackupRemoteLagging
+        expr: >-
+          max by (job) (quoris_condition{name="backup-remote-lagging"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The remote of a continuous backup is more than two minutes behind. See the backup's log, and check the store and the link to it.
+      - alert: QuorisBackupGap
+        expr: >-
+          max by (job) (quoris_condition{name="backup-gap"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A continuous backup has a gap, and keeps the state before it. Restore what you need. Then restart the backup with the `--release` that it logs.
       - alert: QuorisSettingPending
         expr: >-
           max by (job) (quoris_condition{name="setting-pending"})
