@@ -106,10 +106,9 @@ class Remote(RemoteTest):
 
     def test_check_names_a_piece_that_rclone_cannot_decrypt(self):
         self.unpack_sample()
-        listing = subprocess.check_output(
-            ["rclone", "lsf", "-R", "--files-only", "--format=pe", "offsite:"], text=True)
-        name, stored = min(line.split(";") for line in listing.split() if "/journal-" in line)
-        name, path = name.removeprefix("quoris/main/"), self.store / stored
+        name = "continuous-1799182740793-12cfb9a9/journal-147a5aef3f7d/000000"
+        path = self.store / subprocess.check_output(
+            ["rclone", "backend", "encode", "offsite:", f"quoris/main/{name}"], text=True).strip()
         content = path.read_bytes()
         for damaged in (content[:-1], content[:20]):
             path.write_bytes(damaged)

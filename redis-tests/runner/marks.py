@@ -60,6 +60,7 @@ MARKS = {
         "test_docs.*",
         "test_jobs_defaults.*Nodes.*",
         "test_peers.Replicaof.*",
+        "test_remote_kills.*",
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
         "test_package.*",
@@ -75,6 +76,7 @@ MARKS = {
         "test_beside_sentinel.*.test_they_neither_*",
         "test_beside_sentinel.OfValkey.*",
         "test_chart_installed.*",
+        "test_remote_kills.*",
         "test_command_memory.CommandTable.*",
         "test_copy.*.test_a_backlog_*",
         "test_greedy_clients.*.test_the_command_table",

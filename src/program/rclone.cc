@@ -118,7 +118,13 @@ Status Rclone::put(const std::string& name, std::string_view bytes) {
 }
 
 Status Rclone::get_one(const std::string& name, const Visitor& visit) {
-  const Result<std::string> bytes = run({"cat", path_of(name)});
+  const auto ends_early = [](const Result<std::string>& read) {
+    return !read && read.error().message.ends_with("unexpected EOF");
+  };
+  Result<std::string> bytes = run({"cat", path_of(name)});
+  // A truncated file looks like a broken connection, but does so every time.
+  if (ends_early(bytes)) bytes = run({"cat", path_of(name)});
+  if (ends_early(bytes)) return visit(name, Error{Errc::corrupt, bytes.error().message});
   // A store without folders shows a missing file as an empty folder.
   if (bytes && bytes->empty()) return visit(name, Error{Errc::not_found, {}});
   if (bytes) return visit(name, std::string_view(*bytes));

@@ -100,6 +100,7 @@ void Claim::adopt(std::vector<Index>& indexes, Index& own) {
     own_indexes_.clear();
   }
   own = {.writer = writer_};
+  published_.clear();
   published_ns_ = 0;
 }
 

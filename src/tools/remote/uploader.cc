@@ -174,8 +174,8 @@ Status Uploader::upload_journal(size_t position) {
   if (!done && done.error().code != Errc::corrupt) return done;
   done = sync_journal(history);
   if (!done) return done;
-  if (chain.end < journal.begin() || chain.end > journal.end())
-    done = Error{Errc::corrupt, "the local files were gone before their upload"};
+  const bool is_gone = chain.end < journal.begin() || chain.end > journal.end();
+  if (is_gone) done = Error{Errc::corrupt, "the local journal no longer reaches there"};
   for (bool has_time = true; done && has_time && chain.end < journal.end();) {
     done = upload_journal_piece(chain, journal);
     has_time = elapsed_ms() < options_.upload_interval_ms / 2;
@@ -184,6 +184,8 @@ Status Uploader::upload_journal(size_t position) {
   is_behind_ = is_behind_ || chain.end < journal.end();
   if (done) chain.is_closed = chain.end == journal.end() && history < catalog_.bases.back().history;
   if (done || done.error().code != Errc::corrupt) return done;
+  // A listing may miss a file that is created meanwhile, so damage counts only the second time.
+  if (!is_gone && std::exchange(damage_, done.error().message) != done.error().message) return done;
   env_.log(fmt::format("WARNING: the remote has a gap after {}: {}",
                        restore::format_time(chain.end_ms().value_or(chain.bases[0].id.time_ms)),
                        done.error().message));

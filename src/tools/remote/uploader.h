@@ -57,6 +57,7 @@ class Uploader {
   std::set<std::string> in_use_;        // the folders of the indexes that the next sweep keeps
   std::string users_;                   // the last upload of the users' log
   Run users_run_;
+  std::string damage_;  // the last that was found in the local journal
   uint64_t piece_bytes_;
   uint64_t began_ns_ = 0;
   Status problem_ = ok();
