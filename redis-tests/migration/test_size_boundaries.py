@@ -183,8 +183,7 @@ class Boundaries(MovingTest):
         for peer in self.peers:
             with self.subTest(peer=str(peer)):
                 target = self.start(peer)
-                self.tool("copy", "--from", f"127.0.0.1:{self.ours.port}",
-                          "--to", f"127.0.0.1:{target.port}")
+                self.tool("copy", f"127.0.0.1:{self.ours.port}", f"127.0.0.1:{target.port}")
                 self.check_and_flush(target, "copy")
                 if peer.version < (7, 0):
                     continue  # it reads none of Quoris's files and payloads
