@@ -557,7 +557,10 @@ bool RequestReader::stalled() const { return work_ != nullptr && work_->stalled;
 void RequestReader::shrink() {
   if (work_ == nullptr || work_->capacity <= kShrunkMax) return;
   const size_t in_use = work_->size - work_->start;
-  if (in_use > work_->capacity / 2 || (work_->has_commands() && work_->start <= in_use)) return;
+  // Copying a large buffer with commands must be paid for by the bytes that were dropped.
+  const bool is_costly =
+      work_->capacity > kReadSize && work_->has_commands() && work_->start <= in_use;
+  if (in_use > work_->capacity / 2 || is_costly) return;
   work_->resize(std::max(in_use, kShrunkMax));
   work_->arguments.shrink_to_fit();
   work_->commands.shrink_to_fit();
