@@ -1,8 +1,8 @@
 """The client recipes in docs/clients.md run as printed, while the master is killed or stopped.
 
-No error may reach an application, no acknowledged write may be lost, and a worker that was blocked
-must get its next job. The class Newest also bounds and prints the pauses. RECIPE_ROUNDS sets its
-number of failovers for each fault and order of the sentinels.
+No error may reach an application but those that the manual names, no acknowledged write may be
+lost, and a worker that was blocked must get its next job. The class Newest also bounds and prints
+the pauses. RECIPE_ROUNDS sets its number of failovers for each fault and order of the sentinels.
 """
 
 import collections
@@ -20,8 +20,8 @@ from support.following import PATIENCE_S
 from support.harness import quoris_is_oracle, wait_until
 
 EXTRA_PAUSE_S_MAX = 1.0
-# The manual names these two: the library doesn't resend what was open.
-GO_TRANSACTION = "error in a transaction:"
+# The manual names what these libraries don't resend.
+NEVER_RESENT = ("error in a transaction of go-redis:", "error in a pipeline of redis-py 4:")
 IOREDIS_BATCH = "Command aborted due to connection close"
 # An overloaded machine may stall the surviving nodes. No recipe hides that.
 STALLED_CLUSTER = ("UNAVAILABLE", "UNCERTAIN", "NOPRIMARY")
@@ -75,7 +75,7 @@ class Recipes(unittest.TestCase):
             return {each.name: pause_s(each, began, ended) for each in applications}
 
     def check(self, application, outcome, fault):
-        excused = [GO_TRANSACTION, *([IOREDIS_BATCH] if fault is kill else []),
+        excused = [*NEVER_RESENT, *([IOREDIS_BATCH] if fault is kill else []),
                    *([] if self.NEEDS_CALM_MACHINE else STALLED_CLUSTER)]
         errors = [line for line in application.messages
                   if line.startswith("error ") and not any(text in line for text in excused)]

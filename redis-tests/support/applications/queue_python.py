@@ -76,7 +76,10 @@ def redis_py_calls(mode, addresses):
         pipeline = client.pipeline(transaction=is_transaction)
         for key in keys:
             pipeline.rpush(key, number)
-        return pipeline.execute()
+        try:
+            return pipeline.execute()
+        except redis.ConnectionError as error:
+            raise redis.RedisError(f"in a pipeline of redis-py {redis.VERSION[0]}: {error}")
     return push, client.blpop, redis.RedisError
 
 

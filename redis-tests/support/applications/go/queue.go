@@ -47,7 +47,7 @@ func push(client *redis.Client, keys []string, number int) {
 			return nil
 		})
 		if err != nil && number%3 == 2 {
-			return fmt.Errorf("in a transaction: %w", err)
+			return fmt.Errorf("in a transaction of go-redis: %w", err)
 		}
 		return err
 	})

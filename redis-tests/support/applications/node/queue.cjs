@@ -50,14 +50,18 @@ async function defaultNodeRedis() {
   return client;
 }
 
+let sharedClient;
+
 async function connectNodeRedis() {
-  const client = await (mode === "recipe" ? followRecipe() : defaultNodeRedis());
+  if (mode === "recipe" && !sharedClient) sharedClient = followRecipe();
+  const client = await (sharedClient ?? defaultNodeRedis());
+  const blocking = (call) => (mode === "recipe" ? client.use(call) : call(client));
   const both = (number) => client.multi().rPush(writes, number).rPush(jobs, number);
   return {
     push: (key, number) => client.rPush(key, number),
     pipeline: (number) => both(number).execAsPipeline(),
     transaction: (number) => both(number).exec(),
-    pop: async (key, timeoutS) => (await client.blPop(key, timeoutS))?.element,
+    pop: async (key, timeoutS) => (await blocking((own) => own.blPop(key, timeoutS)))?.element,
   };
 }
 
