@@ -64,7 +64,9 @@ class Standalone(FollowingTest):
                 shutil.rmtree(os.path.join(source.folder, "appendonlydir"))
             self.assertTrue(source._start_on_port())
             call(source, "SET", "a", value)
-            wait_until(lambda: call(node, "GET", "a") == b"2", "it has synced", PATIENCE_S)
+            with node.client() as client:
+                wait_until(lambda: client.ask("GET", "a").value == b"2", "it has synced",
+                           PATIENCE_S)
         wait_until(lambda: info_of(node)["master_link_needs_operator"] == "1", "the link stops",
                    PATIENCE_S)
         self.assertEqual(call(node, "MGET", "a", "b", "c"), [b"2", b"1", b"1"])
