@@ -72,7 +72,7 @@ AckCount fewest_held(Responses answers, const ReplicaWait& wait) {
 
 class ReplicaWaitPlan final : public Plan {
  public:
-  ReplicaWaitPlan(Runtime& runtime, const ReplicaWait& wait) : runtime_(runtime), wait_(wait) {}
+  ReplicaWaitPlan(const ReplicaWait& wait, Runtime* runtime) : runtime_(runtime), wait_(wait) {}
 
   Step start(const PlanContext& context) override {
     if (!take_acknowledged_writes(context)) return probe(context);
@@ -80,7 +80,7 @@ class ReplicaWaitPlan final : public Plan {
     known_.replicas = replicas_at(Level::quorum, context.map, wait_);
     if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
     if (leads_only_partition()) return go_beyond_quorum(context, {});
-    if (!runtime_.replication()->supports(topology::Feature::held_acknowledgements))
+    if (!runtime_->replication()->supports(topology::Feature::held_acknowledgements))
       return probe(context);
     asks_primaries_ = true;
     return probe_each(
@@ -130,16 +130,17 @@ class ReplicaWaitPlan final : public Plan {
   // all its writes in the current epochs. A new epoch comes with a new map.
   bool take_acknowledged_writes(const PlanContext& context) {
     Session* const session = context.client.session();
-    if (session == nullptr) return false;
+    if (session == nullptr || runtime_ == nullptr) return false;
     auto& writes = session->acknowledged_writes;
     return std::exchange(writes.has_written, false) && !writes.needs_probe &&
-           session->open_writes == 0 && !runtime_.replication()->is_cut_off() &&
+           session->open_writes == 0 && !runtime_->replication()->is_cut_off() &&
            (writes.map == context.map.version || QUORIS_PLANTED("wait: an earlier epoch counts"));
   }
 
   [[nodiscard]] bool leads_only_partition() const {
-    return partition_count_ == 1 && runtime_.replication()->is_led_here(PartitionIndex{0}) &&
-           runtime_.cluster()->has_lease();
+    return runtime_ != nullptr && partition_count_ == 1 &&
+           runtime_->replication()->is_led_here(PartitionIndex{0}) &&
+           runtime_->cluster()->has_lease();
   }
 
   void note_scope(const PlanContext& context) {
@@ -160,7 +161,7 @@ class ReplicaWaitPlan final : public Plan {
   Step go_beyond_quorum(const PlanContext& context, Responses answers) {
     const AckCount held =
         leads_only_partition()
-            ? count_held(runtime_.replication()->held_acknowledgements(PartitionIndex{0}), wait_)
+            ? count_held(runtime_->replication()->held_acknowledgements(PartitionIndex{0}), wait_)
             : fewest_held(answers, wait_);
     if (wait_.is_met_by(held)) {
       known_ = held;
@@ -209,7 +210,7 @@ class ReplicaWaitPlan final : public Plan {
     return pause(member::timing().fsync_poll_interval_us << doublings);
   }
 
-  Runtime& runtime_;
+  Runtime* runtime_;
   ReplicaWait wait_;
   Level level_ = Level::quorum;
   uint32_t partition_count_ = 0;  // when the probes were sent; the split raises it
@@ -274,8 +275,8 @@ void ReplicaWait::write_reply(resp::ReplyWriter& reply, const AckCount& count) c
   reply.integer(count.replicas);
 }
 
-std::unique_ptr<Plan> plan_replica_wait(Runtime& runtime, const ReplicaWait& wait) {
-  return std::make_unique<ReplicaWaitPlan>(runtime, wait);
+std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait, Runtime* runtime) {
+  return std::make_unique<ReplicaWaitPlan>(wait, runtime);
 }
 
 std::unique_ptr<Plan> plan_convergence() { return std::make_unique<ConvergencePlan>(); }

@@ -28,8 +28,9 @@ struct ReplicaWait {
 
 // Both commands probe at QUORUM, unless the replies to the connection's writes say as much. If the
 // acknowledgements that the primaries hold are too few, WAIT then probes at ALL, and WAITAOF asks
-// the nodes for an fsync. docs/internals/requests.md, "WAIT".
-[[nodiscard]] std::unique_ptr<Plan> plan_replica_wait(Runtime& runtime, const ReplicaWait& wait);
+// the nodes for an fsync. Without a `runtime` they always probe. docs/internals/requests.md, "WAIT".
+[[nodiscard]] std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait,
+                                                      Runtime* runtime = nullptr);
 
 // WAITCONVERGED replies 1 once all replicas are in sync and have what their primaries had when the
 // command arrived, 0 at the timeout, and an error if a primary is too old to tell.

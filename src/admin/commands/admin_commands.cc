@@ -121,7 +121,7 @@ void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
   }
   if (shared == nullptr) return wait_on_single_node(context, request);
   shared->router().driver().run(
-      context.session(), plan_replica_wait(context.node().runtime, request), request.timeout_ms);
+      context.session(), plan_replica_wait(request, &context.node().runtime), request.timeout_ms);
 }
 
 }  // namespace
