@@ -166,11 +166,6 @@ void Partition::tick() {
   if (!is_open_ || entry_.epoch == Epoch{0}) return;
   replica_.resync_sender().tick();
   if (leadership_ != nullptr) {
-    if (replica_.state().past.size() > ReplicaState::kRecentEpochs && is_led_here() &&
-        (leadership_->is_complete() ||
-         QUORIS_PLANTED("restore: old epochs are always forgotten"))) {
-      replica_.forget_old_epochs();
-    }
     leadership_->tick();
   } else if (is_replica() && entry_.primary.node != context_.self()) {
     replica_.tick(entry_.primary.node);

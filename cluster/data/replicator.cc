@@ -553,13 +553,18 @@ void Replicator::tick() {
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
 }
 
-// Drops what closed connections have left behind.
+// Drops what closed connections and past epochs have left behind.
 void Replicator::prune() {
   if (!QUORIS_PLANTED("age: the order of a closed connection is kept")) order_.prune();
   const uint64_t idle_us = member::timing().uncertain_write_ttl_us;
   sequencer_.limit().age(idle_us);
   for (const auto& partition : partitions_) {
-    if (partition->is_led_here()) partition->leadership().queue().limit().age(idle_us);
+    if (!partition->is_led_here()) continue;
+    partition->leadership().queue().limit().age(idle_us);
+    if (partition->leadership().is_complete() ||
+        QUORIS_PLANTED("restore: old epochs are always forgotten")) {
+      partition->replica().forget_old_epochs();
+    }
   }
 }
 

@@ -280,6 +280,7 @@ void Replica::begin_epoch(Epoch epoch) {
 }
 
 void Replica::forget_old_epochs() {
+  if (state_.past.size() <= ReplicaState::kRecentEpochs) return;
   QUORIS_REACHED("data: a primary forgets old epochs");
   state_ = state_.abridged();
   log_state();

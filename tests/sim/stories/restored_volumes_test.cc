@@ -34,6 +34,7 @@ void change_primaries(ScriptedCluster& cluster, size_t times) {
     cluster.set_primary("x", kReplicas[i % 2]);
     client.expect("SET {x}other 1", "OK");
   }
+  cluster.run(1'100);  // primaries shorten their histories once a second
 }
 
 constexpr size_t kManyEpochs = data::ReplicaState::kRecentEpochs + 4;
@@ -235,7 +236,6 @@ TEST_CASE("restores: a long absence is no alarm, and old epochs go after it", "[
   cluster.run(3'000);
   CHECK(replica_at(kPrimaryX).is_in_sync());
   change_primaries(cluster, 2);
-  cluster.run(200);
   for (const Role node : {kPrimaryX, kReplica1, kReplica2}) {
     CHECK(replica_at(node).state().past.size() <= data::ReplicaState::kRecentEpochs + 4);
   }
