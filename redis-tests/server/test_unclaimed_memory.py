@@ -28,7 +28,12 @@ CONNECTIONS = 200
 COMMANDS_PER_CONNECTION = 10
 TRIALS_PER_SITE = 100
 SETTLE_S = 30
-# Sizes in the accounts are estimates, and pools of buffers fill by chance.
+POOLED_READERS = 256
+POOLED_REPLY = """
+local items, item = {}, string.rep('x', 4000)
+for i = 1, 600 do items[i] = item end
+return items"""
+# Sizes in the accounts are estimates.
 UNCLAIMED_BYTES = 128 * KIB
 UNCLAIMED_SHARE = 0.25
 # The last write that is admitted may double a table.
@@ -69,11 +74,28 @@ class Site:
             cluster = Cluster(*LIMIT, "--partitions", "1", "--appendonly", "no")
             stack.callback(cluster.remove)
             self.nodes = start_release(cluster, QUORIS, size).primary_first("k")
-        self.observers = [stack.enter_context(node.client()) for node in self.nodes]
+        self.observers = [stack.enter_context(node.client(3)) for node in self.nodes]
         self.client = self.observers[0]
         self.commands = all_commands(self.client)
         self.blocking = {name for name, _, _ in self.commands if name in ("wait", "waitaof")
                          or b"blocking" in self.client.call("COMMAND", "INFO", name)[0][2]}
+
+    def fill_pools(self):
+        """Buffers are kept for reuse, up to a limit. A pool that is full can't grow."""
+        for node, observer in zip(self.nodes, self.observers):
+            with contextlib.ExitStack() as stack:
+                clients = [stack.enter_context(node.client()) for _ in range(POOLED_READERS)]
+                for client in clients:
+                    client.send_raw(b"PING\r\nPI")
+                for client in clients:
+                    client.read()
+                for client in clients:
+                    client.send_raw(b"NG\r\n")
+                for client in clients:
+                    client.read()
+            observer.call("EVAL", POOLED_REPLY, 0)
+            wait_until(lambda one=observer: b"resp=2" not in one.call("CLIENT", "LIST"),
+                       "the connections are closed", SETTLE_S)
 
     def reset(self, group):
         for words in (("FLUSHALL",), ("SCRIPT", "FLUSH"), ("FUNCTION", "FLUSH")):
@@ -91,6 +113,7 @@ class Site:
 
     @contextlib.contextmanager
     def claiming_growth(self):
+        self.fill_pools()
         before = list(map(books, self.observers))
         yield
         for observer, (used_before, unclaimed_before, _) in zip(self.observers, before):
@@ -160,9 +183,8 @@ class Talker:
     END = b"the end of the replies"
 
     def __init__(self, node, setup):
-        self.client = node.client()
+        self.client = node.client(3)
         self.send_raw = self.client.send_raw
-        self.client.call("HELLO", 3)
         if setup:
             self.client.call(*setup)
 
