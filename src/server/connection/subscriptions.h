@@ -29,8 +29,9 @@ struct Subscriptions {
   }
 
   [[nodiscard]] size_t memory() const {
-    constexpr size_t kNode = sizeof(std::string) + 4 * sizeof(void*);
-    return sizeof(Subscriptions) + total() * kNode + name_bytes;
+    // A name is also in the node's table of channels, with a map of its subscribers.
+    constexpr size_t kTreeNodesBytes = 64 + 112 + 48;
+    return sizeof(Subscriptions) + total() * kTreeNodesBytes + 2 * name_bytes;
   }
 
   // From here on `out` collects the reply of a command, and inbox() what comes before it.
