@@ -228,7 +228,9 @@ TEST_CASE("rdb: a listpack's element may have either form of its back length", "
     block += item + back + raw("\0\1\xFF");
     std::string value;
     append_string(value, block);
-    check(ValueType::set_listpack + value, {item, "0"});
+    const Read result = read(ValueType::set_listpack + value);
+    CHECK(result.verdict == Verdict::good);
+    CHECK((result.elements == Strings{item, "0"}));
   }
 }
 
