@@ -66,10 +66,11 @@ def common_commands():
 def large_commands():
     for size in around(AMBIGUOUS[1]):
         yield from commands_for(size, b"x" * size)
-    # A listpack stops counting its elements at 65,535.
-    for count in around(16_384, 65_535):
-        yield from collections_of(f"count:{count}", range(count))
-        yield "XADD", f"stream:count:{count}", "1-1", *range(count + count % 2)
+    for count in (16_383, 16_384):
+        yield "SADD", f"set:count:{count}", *range(count)
+    # A listpack stops counting at 65,535 elements, and a stream's has 8 besides the entry's own.
+    for count in (65_526, 65_528):
+        yield "XADD", f"stream:count:{count}", "1-1", *range(count)
 
 
 def is_ambiguous_stream(key):
