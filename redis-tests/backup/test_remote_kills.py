@@ -49,7 +49,7 @@ class Kills(RemoteTest):
                            "30s", *draw.choice([(), ("--upload-interval", "1s")]), until=until)
 
     def test_the_remote_always_restores_a_whole_and_recent_moment(self):
-        seed = random.randrange(10**6)
+        seed = int(os.environ.get("SEED", random.randrange(10**6)))
         print("seed", seed)
         draw = random.Random(seed)
         store = S3Server(self.folder)

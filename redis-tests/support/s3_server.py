@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 
 from support.cluster import steady_port
@@ -39,14 +40,21 @@ class S3Server:
                  "-volume.minFreeSpace=1MiB",
                  *(f"-{name}={port}" for name, port in self.ports.items())],
                 cwd=self.folder, stdout=log, stderr=log)
-        probe = ["rclone", "rcat", "s3:bucket/probe", "--low-level-retries=1", "--retries=1",
-                 "--config", self.config]
-        wait_until(lambda: subprocess.run(probe, input=b"probe", capture_output=True)
-                   .returncode == 0, "the S3 server takes a file", START_S, 1)
+        wait_until(self.serves, "the S3 server takes and returns a file", START_S, 1)
+
+    def serves(self):
+        def rclone(command):
+            return subprocess.run(
+                ["rclone", command, "s3:bucket/probe", "--low-level-retries=1", "--retries=1",
+                 "--timeout=5s", "--config", self.config], input=b"probe", capture_output=True)
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", self.ports["s3.port"])) != 0:
+                return False
+        return rclone("rcat").returncode == 0 and rclone("cat").stdout == b"probe"
 
     def kill(self):
         self.process.kill()
         self.process.wait()
         for port in self.ports.values():
-            for socket in pathlib.Path("/tmp").glob(f"seaweedfs-*-{port}.sock"):
-                socket.unlink()
+            for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-{port}.sock"):
+                path.unlink()

@@ -6,10 +6,11 @@
 #include <memory>
 #include <set>
 
+#include "base/field_codec.h"
 #include "base/text.h"
 #include "sim/env/sim_env.h"
 #include "tests/fails_with.h"
-#include "tools/continuous/members_file.h"
+#include "tools/backup/source.h"
 #include "tools/continuous/pruner.h"
 #include "tools/remote/download.h"
 #include "tools/remote/uploader.h"
@@ -146,8 +147,8 @@ class Backup {
     options.directory = directory;
     options.starts_remote = true;
     REQUIRE(env_.disk.make_directory(directory));
-    REQUIRE(
-        continuous::write_members_file(env_.disk, directory, {.from = {"a"}, .ids = {cluster}}));
+    site.env.disk().put(directory + "/quoris.members",
+                        encode_fields(KnownMembers{.from = {"a"}, .ids = {cluster}}));
     add_base(true);
   }
 

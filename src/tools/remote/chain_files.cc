@@ -142,7 +142,10 @@ Status ChainFiles::read_journal(size_t base, uint64_t offset,
   const JournalBlock& block = blocks_.upper_bound(offset)->second;
   const std::string name = fmt::format("the journal at offset {}", offset);
   const Result<std::string> arrivals = decompress(name, block.arrivals);
-  if (const auto page_out = journal_files_.front().file.page_out) page_out(block.arrivals);
+  // A page fault also maps the pages around it.
+  for (const TemporaryFile& spooled : journal_files_) {
+    if (spooled.file.page_out != nullptr) spooled.file.page_out(spooled.file.bytes);
+  }
   if (!arrivals || block.begin > offset) return damaged_piece(name);
   uint64_t at = block.begin;
   FieldReader reader(*arrivals);

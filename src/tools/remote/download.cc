@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/units.h"
@@ -118,13 +119,16 @@ Status visit_state(const DownloadEnvironment& environment, restore::Options opti
   if (!options.until) warn_of_gap(survey, *chosen, environment.print);
   // The last writes of a chain follow its last heartbeat.
   if (until_ms == chosen->end_ms && !options.is_before_flush) options.until.reset();
-  ChainFiles files(environment, *chosen->chain, until_ms);
-  if (chosen->index->is_single()) return visit_single(files, environment.print, visit);
+  auto files = std::make_unique<ChainFiles>(environment, *chosen->chain, until_ms);
+  if (chosen->index->is_single()) return visit_single(*files, environment.print, visit);
   for (;;) {
-    continuous::Reader reader = files.reader();
+    continuous::Reader reader = files->reader();
     const Result<continuous::Replayed> state = continuous::replay(reader, options, rng, clock);
-    if (state) return visit(state->manifest, state->keys);
-    if (!files.skip_damaged_base()) return state.error();
+    if (state) {
+      files.reset();  // all keys are in memory now
+      return visit(state->manifest, state->keys);
+    }
+    if (!files->skip_damaged_base()) return state.error();
     environment.print("WARNING: using the base before this one: " + state.error().message);
   }
 }
