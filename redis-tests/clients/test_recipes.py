@@ -68,7 +68,8 @@ class Recipes(unittest.TestCase):
                 cluster.wait(lambda: survivor.ask("RPUSH", f"{each.name}:rare", 1),
                              "a survivor takes writes", PATIENCE_S)
             for each in applications:
-                wait_until(lambda: each.numbers["woken"], f"{each.name} wakes up", PATIENCE_S)
+                wait_until(lambda: each.numbers["woken"], f"{each.name} wakes up after "
+                           f"{dict(each.messages)}", PATIENCE_S)
             queue_load.finish(applications)
             for each in applications[1:]:
                 self.check(each, each.outcome(survivor), fault)

@@ -111,7 +111,10 @@ def main(library, name, mode, *addresses):
             say(f"pushed {number}")
 
     def await_rare_job():
-        say(f"woken {int(retry(pop, f'{name}:rare', 0)[1])}")
+        # The client without a library gives up on a reply that takes 20 s.
+        while not (job := retry(pop, f"{name}:rare", 5 if library == "plain" else 0)):
+            pass
+        say(f"woken {int(job[1])}")
 
     if mode == "recipe":
         threading.Thread(target=await_rare_job, daemon=True).start()
