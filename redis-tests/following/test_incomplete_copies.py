@@ -63,7 +63,8 @@ class Standalone(FollowingTest):
             if value == 3:
                 shutil.rmtree(os.path.join(source.folder, "appendonlydir"))
             self.assertTrue(source._start_on_port())
-            call(source, "SET", "a", value)
+            with source.client() as client:
+                wait_until(lambda: not client.ask("SET", "a", value).is_error, "Redis has loaded")
             with node.client() as client:
                 wait_until(lambda: client.ask("GET", "a").value == b"2", "it has synced",
                            PATIENCE_S)
