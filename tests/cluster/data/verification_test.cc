@@ -146,7 +146,9 @@ TEST_CASE("refilled replica: a read at ALL waits for a witness, and fails on a t
   ++vote.hashes.at(0);
   if (!is_silent) bench.say(kSecond, vote);
   bench.pass(125);
-  CHECK((bench.heard<Answer>(kSecond).at(0).outcome == Outcome::refused) != is_silent);
+  const Answer answer = bench.heard<Answer>(kSecond).at(0);
+  CHECK(answer.outcome == Outcome::done);
+  CHECK(answer.reply.starts_with("-UNAVAILABLE") != is_silent);
 }
 
 TEST_CASE("refilled replica: all replicas must agree with a pass", "[data]") {
