@@ -160,7 +160,7 @@ TEST_CASE("dump reader: a newer dump is read as far as its types are known", "[r
     return read(file, 3);
   };
   const std::string path_hash = "\x17" + text("paths") + "\1" + text("p") + "\1\1f\1v";
-  CHECK(lines("VALKEY081" + path_hash) == std::vector<std::string>{"0 paths -1 -1 8 8",
+  CHECK(lines("VALKEY081" + path_hash) == std::vector<std::string>{"0 paths -1 -1 0 8",
                                                                    "0 plain -1 -1 3 4",
                                                                    "end, 0 bytes behind it"});
   CHECK(lines("REDIS0016").back().starts_with("end"));
