@@ -17,7 +17,8 @@ struct Events final : store::KeyspaceEvents {
     // What appears or is missed is compared with redis-server, over all commands.
     if (event_class == store::EventClass::new_key) return;
     if (event_class == store::EventClass::key_miss) return;
-    const char letter = event_class == store::EventClass::set ? 's' : 'g';
+    char letter = event_class == store::EventClass::set ? 's' : 'g';
+    if (event_class == store::EventClass::overwritten) letter = 'o';
     seen += std::string(1, letter) + ":" + std::string(name) + ":" + std::string(key) + " ";
   }
 
@@ -53,7 +54,8 @@ TEST_CASE("sets: events are those of Redis, in its order", "[command][sets]") {
   bench("SINTERSTORE t b b");
   bench("SUNIONSTORE t b");
   bench("SDIFFSTORE t b nothing");
-  CHECK(events.take() == "s:sinterstore:t s:sunionstore:t s:sdiffstore:t ");
+  CHECK(events.take() ==
+        "s:sinterstore:t o:overwritten:t s:sunionstore:t o:overwritten:t s:sdiffstore:t ");
   bench("SINTERSTORE t b nothing");
   CHECK(events.take() == "g:del:t ");
   bench("SINTERSTORE t b nothing");

@@ -118,7 +118,7 @@ TEST_CASE("sorted sets: events", "[command]") {
   bench("ZUNIONSTORE d 1 z");
   CHECK(events.take() == Names{"zunionstore d"});
   bench("ZRANGESTORE d z 0 -1");
-  CHECK(events.take() == Names{"zrangestore d"});
+  CHECK(events.take() == Names{"overwritten d", "zrangestore d"});
   bench("ZINTERSTORE d 2 z none");
   CHECK(events.take() == Names{"del d"});
   bench("ZPOPMIN z");
