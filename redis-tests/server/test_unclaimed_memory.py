@@ -2,8 +2,8 @@
 
 Each trial repeats one command: on a node with room, from connections that then stay idle, and on a
 full node. CI runs a sample. GROWTH_MINUTES=15 goes through the whole command table, from
-GROWTH_SEED on. GROWTH_TRIAL=N repeats one trial. In a build with planted bugs, PLANTED_BUG names a
-check to remove.
+GROWTH_SEED on, and GROWTH_LOG names a file that lists the trials. GROWTH_TRIAL=N repeats one. In a
+build with planted bugs, PLANTED_BUG names a check to remove.
 """
 
 import contextlib
@@ -231,7 +231,8 @@ class Growth(unittest.TestCase):
                     random.Random(0).shuffle(site.commands)
                 rng = random.Random(number)
                 draw = Repetition.draw(rng, site.commands[number % len(site.commands)])
-                print("trial", number, draw)
+                with open(os.environ.get("GROWTH_LOG", os.devnull), "a", encoding="utf-8") as log:
+                    print("trial", number, draw, file=log)
                 with self.subTest(trial=number, words=draw.words(1)):
                     site.trial(draw, rng.choice([(), (), TRACKING]))
                 if (number + 1) % TRIALS_PER_SITE == 0:
