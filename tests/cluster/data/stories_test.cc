@@ -193,7 +193,13 @@ TEST_CASE("stories: a later epoch wins a takeover, whatever an earlier one has c
 bool is_answered_alone(const std::string& content, Level level) {
   Bench bench;
   lead(bench);
-  bench.ask(kSecond, 1, content, level);
+  bench.say(kSecond, Request{.where = bench.where(),
+                             .id = 1,
+                             .attempt = 1,
+                             .read = level,
+                             .write = level,
+                             .is_read = content.starts_with("GET"),
+                             .content = content});
   return !bench.heard<Answer>(kSecond).empty();
 }
 

@@ -1,8 +1,10 @@
 // Which acknowledgements WAIT and WAITAOF use: docs/internals/requests.md, "WAIT".
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "base/units.h"
+#include "cluster/data/request_faults.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::wait_test {
@@ -62,22 +64,34 @@ TEST_CASE("wait: a replica that lags is waited for", "[sim][stories]") {
   CHECK(f.client.replies() == (command == "WAIT 2 0" ? "2" : "1 2"));
 }
 
-bool probes_after(const std::string& write, const std::string& reply, Role client_at) {
+bool probes_after_write_at_one(Role client_at) {
   Fixture f(client_at);
   const Hold& change = f.cluster.hold<data::Change, data::ChangeWithResults>(kSequencer, kReplicas);
-  f.client.expect(write, reply);
+  f.client.expect("CONSISTENCY ONE INCR x", "2");
   const bool has_waited = f.waits("WAIT 1 0");
   f.cluster.release(change);
   return f.client.replies() == "1" && has_waited;
 }
 
+// The fault point ends one write in 16 at once. The map may change during a whole timeout.
+bool probes_after_uncertain_write() {
+  Fixture f(kCoordinator);
+  const Hold& change = f.cluster.hold<data::Change, data::ChangeWithResults>(kSequencer, kReplicas);
+  f.cluster.with_fault_point(data::kLateWritePoint, [&] {
+    f.client.send_pipeline(std::vector<std::string>(16, "CONSISTENCY QUORUM INCR x"));
+    f.cluster.run();
+  });
+  f.cluster.release(change);
+  REQUIRE_THAT(f.client.replies(), Catch::Contains("-UNCERTAIN"));
+  bool has_waited = false;
+  f.cluster.with_network_partition({kCoordinator}, [&] { has_waited = f.waits("WAIT 1 0"); });
+  return has_waited;
+}
+
 TEST_CASE("wait: it probes after a write that a quorum may lack", "[sim][stories]") {
-  for (const Role node : {kSequencer, kCoordinator}) {
-    tell("wait: a write at ONE counts",
-         [&] { return probes_after("CONSISTENCY ONE INCR x", "2", node); });
-    tell("wait: an uncertain write counts",
-         [&] { return probes_after("INCR x", "-UNCERTAIN", node); });
-  }
+  tell("wait: a write at ONE counts", [] { return probes_after_write_at_one(kSequencer); });
+  CHECK(probes_after_write_at_one(kCoordinator));
+  tell("wait: an uncertain write counts", probes_after_uncertain_write);
 }
 
 TEST_CASE("wait: acknowledgements of an earlier epoch do not count", "[sim][stories]") {
