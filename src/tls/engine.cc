@@ -44,7 +44,7 @@ std::string describe_verdict(long verdict, bool is_server) {
     text += is_server ? " (the peer's certificate needs clientAuth in its extendedKeyUsage)"
                       : " (the peer's certificate needs serverAuth in its extendedKeyUsage)";
   } else if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-    text += " (use a host name that the server's certificate has; a tool also takes it as --sni)";
+    text += " (use a name from the server's certificate; tools take --sni or --no-verify-name)";
   }
   return text;
 }
