@@ -294,6 +294,7 @@ TEST_CASE("standby: a restart doesn't end the refusal of an emptied Redis", "[re
   standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kMark, file.size(), file));
   REQUIRE(standby.shows("master_link_needs_operator:1"));
   standby.configure_source();
+  REQUIRE(standby.machine.node().modules().failover->restore_role());
   standby.await_psync();
   standby.offer_copy(kMark, "1");
   standby.machine.advance_ms(1'000);
