@@ -147,6 +147,12 @@ TEST_CASE("RESET ends subscriptions and the RESP2 restrictions with them", "[ser
   CHECK(f.b.ask({"PUBLISH", "c", "hi"}) == ":0\r\n");
 }
 
+TEST_CASE("the text of notify-keyspace-events keeps the classes that A leaves out", "[server]") {
+  Fixture f;
+  f.node.set("notify-keyspace-events", "KEAnoc");
+  CHECK_THAT(f.a.ask({"CONFIG", "GET", "notify-keyspace-events"}), Catch::Contains("AnocKE"));
+}
+
 TEST_CASE("without subscribers keyspace events cost nothing but a branch", "[server]") {
   Fixture f;
   CHECK(f.node.node().exec().listeners().events == nullptr);

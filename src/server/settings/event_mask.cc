@@ -22,18 +22,18 @@ constexpr Letter kClasses[] = {
     {'h', bit(EventClass::hash)},    {'z', bit(EventClass::zset)},
     {'x', bit(EventClass::expired)}, {'e', bit(EventClass::evicted)},
     {'t', bit(EventClass::stream)},  {'d', bit(EventClass::module)},
-    {'n', bit(EventClass::new_key)},
 };
 
-// "A": all classes but new keys (which it hides where letters are shown) and misses.
+// The classes that "A" stands for.
 constexpr EventMask all_classes() {
   EventMask all = 0;
   for (const Letter& each : kClasses) all |= each.bits;
-  return all & ~bit(EventClass::new_key);
+  return all;
 }
 
-// Shown behind the classes. Redis hides the first two behind "A", but a cluster stores this text.
-constexpr Letter kOthers[] = {{'o', bit(EventClass::overwritten)},
+// Shown behind the classes. Redis hides the first three behind "A", but a cluster stores this text.
+constexpr Letter kOthers[] = {{'n', bit(EventClass::new_key)},
+                              {'o', bit(EventClass::overwritten)},
                               {'c', bit(EventClass::type_changed)},
                               {'K', kOnKeyspace},
                               {'E', kOnKeyevent},
