@@ -54,8 +54,8 @@ class Kills(RemoteTest):
         draw = random.Random(seed)
         store = S3Server(self.folder)
         os.environ["RCLONE_CONFIG"] = store.config
-        store.start()
         self.addCleanup(store.kill)
+        store.start()
         nodes = self.cluster(3).nodes
         call(nodes[0], "SET", "time", time.time())
         backup = self.start_backup(nodes[0], draw, "uploaded the base")

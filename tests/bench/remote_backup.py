@@ -72,8 +72,8 @@ def main():
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quoris-bench-")))
         store = S3Server(folder)
         os.environ["RCLONE_CONFIG"] = store.config
-        store.start()
         stack.callback(store.kill)
+        store.start()
         back_up(folder, options.keys)
         heading("from", "seconds", "CPU seconds", "peak memory, MiB")
         for _ in range(options.rounds):

@@ -276,7 +276,8 @@ TEST_CASE("remote backup: the journal overtakes a base on a slow link", "[tools]
   site.store.on_change = [] {};
   backup.restart();
   backup.run(1);
-  CHECK(site.store.uploaded_bytes < 2'100'000);
+  // The restart repeats only the piece that no index had yet.
+  CHECK(site.store.uploaded_bytes < 2'010'000 + (128 << 10));
   CHECK(site.checked() == "sound");
   CHECK(site.store.named("/base-").size() > 3);
 }
