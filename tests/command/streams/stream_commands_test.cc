@@ -68,11 +68,11 @@ TEST_CASE("streams: XREADGROUP that waited is told what has gone", "[command]") 
   const Words again = waits.request_for(0);
   CHECK(bench.run(again).empty());
   bench("XGROUP DESTROY s g");
-  CHECK(bench.run(again).starts_with("-NOGROUP the consumer group"));
+  CHECK(bench.run(again).starts_with("-NOGROUP No such key"));
   bench("SET s x");
-  CHECK(bench.run(again).starts_with("-UNBLOCKED"));
+  CHECK(bench.run(again).starts_with("-WRONGTYPE"));
   bench("DEL s");
-  CHECK(bench.run(again).starts_with("-UNBLOCKED"));
+  CHECK(bench.run(again).starts_with("-NOGROUP No such key"));
   bench.blocker = nullptr;
   CHECK(bench.run(again).starts_with("-NOGROUP No such key"));
 }
