@@ -64,6 +64,15 @@ bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
   return total_length(arguments) > kLargeItemBytes;
 }
 
+// For a command that may have several keys. Only BLPOP and its like with one key are looked at.
+bool has_all_keys_in(Runtime& runtime, PartitionIndex partition, const InPlaceRunner::Call& call) {
+  if (call.command.has(command::blocking) && call.command.first_key == 1 &&
+      call.arguments.size() == 3) {
+    return raw(runtime.database_of(call.arguments[1])) == raw(partition);
+  }
+  return runtime.partitions() == 1 && !is_limited_before_split(runtime, call.session);
+}
+
 // For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
 bool may_be_single_entry(const command::Command& command) {
   return may_be_segment_entry(command) ||
@@ -126,7 +135,7 @@ bool InPlaceRunner::accepts(const Call& call) {
   const bool is_in_partition =
       (has_one_key(command) && command.first_key == static_cast<int>(call.key.argument))
           ? raw(call.key.db) == raw(partition)
-          : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
+          : has_all_keys_in(parts_.runtime, partition, call);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
       (may_block(command, call.arguments) && !finds_data(call, partition))) {

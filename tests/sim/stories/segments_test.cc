@@ -156,15 +156,14 @@ TEST_CASE("segments: a job reaches its worker although the next pop blocks", "[s
     Connection& other = cluster.connect();
     other.expect("RPUSH x first second", "2");
     const Hold& hold = hold_marked_change(cluster);
-    worker.send_pipeline(
-        {"LPOP x", "SET {x}mark held", "RPOPLPUSH {x}none x", "BLMOVE x x LEFT LEFT 0"});
+    worker.send_pipeline({"LPOP x", "SET {x}mark held", "BLPOP x 0"});
     cluster.set_primary("x", kReplica1);
     other.expect("LPOP x", "second");
     cluster.release(hold);
     cluster.run(100);
     const bool has_job = worker.unparsed().starts_with("$5\r\nfirst");
     other.ask("RPUSH x third");
-    return worker.replies() == "first, OK, nil, third" && has_job;
+    return worker.replies() == "first, OK, x third" && has_job;
   });
 }
 
