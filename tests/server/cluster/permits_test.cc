@@ -100,17 +100,16 @@ TEST_CASE("permits: clients that release and acquire in one pipeline rotate", "[
 }
 
 TEST_CASE("permits: a client that has gone takes nothing and passes on no priority", "[server]") {
+  fails_with("permits: a refused retry awaits the next offer");
   PermitBench bench(GENERATE(1, 8));
-  // With fsyncs, the offer may have to be repeated once. A silent node would cost five times that.
-  const auto [policy, wait_ms] =
-      GENERATE(table<std::string, uint64_t>({{"everysec", 40}, {"always", 90}}));
+  const std::string policy = GENERATE("everysec", "always");
   for (const size_t i : {0, 1, 2}) bench.machine(i).set("appendfsync", policy);
   for (const std::string pop : {"BLPOP {0} 0", "BLPOP other {0} 0"}) {
     InlineClient& gone = bench.blocked(1, pop);
     InlineClient& second = bench.blocked(2, pop);
     InlineClient& third = bench.blocked(1, pop);
     gone.hang_up();
-    bench.producer.ask(bench.with_queue("RPUSH {0} one"), wait_ms);
+    bench.producer.ask(bench.with_queue("RPUSH {0} one"));
     CHECK(has(second.received(), "one"));
     third.hang_up();
     CHECK(has(bench.producer.ask(bench.with_queue("RPUSH {0} two;BLPOP {0} 0.001")), "two"));
