@@ -297,6 +297,9 @@ int run_check_remote(const std::string& remote) {
 
 int run_check(const CommandLine& line) {
   if (!line.remote.empty()) return run_check_remote(line.remote);
+  if (line.data_dir.find(':') != std::string::npos && !net::exists(line.data_dir))
+    return fail({Errc::not_found, "there is no such directory; a remote needs --remote"},
+                kNotChecked);
   if (const auto path = tools::find_archive(line.data_dir, net::exists)) {
     return run_check_archive(line, *path);
   }

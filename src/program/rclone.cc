@@ -56,6 +56,7 @@ Error rclone_error(const net::ProgramResult& result) {
   std::vector<std::string> lines =
       rclone_lines(result.errors.substr(failure == std::string::npos ? 0 : failure));
   if (lines.empty()) lines.push_back(fmt::format("exit status {}", result.status));
+  if (code == Errc::invalid_argument) lines.emplace_back("(RCLONE_CONFIG names that file)");
   return {code, fmt::format("rclone: {}", fmt::join(lines, " "))};
 }
 

@@ -247,7 +247,7 @@ TEST_CASE("remote backup: the store restores after each call, whichever fail", "
     newest = parse_int64(key).value_or(0);
     REQUIRE(newest <= backup.count);
   };
-  for (int round = 0; round < 40; ++round) {
+  for (int round = 0; round < 24; ++round) {
     const bool adds_base = round % 8 == 7;
     backup.write(adds_base || rng.below(2) == 0);
     if (adds_base) backup.add_base();

@@ -155,6 +155,10 @@ Status Claim::publish(Index& own) {
   published_ = own.name();
   published_ns_ = env_.clock.monotonic_ns();
   current_ms_ = own.end_ms().value_or(0);
+  if (!has_uploaded_ && other_indexes_.empty()) {
+    env_.log("--init has started a new remote. If " + env_.store.name() +
+             " should have had backups, this is not their key");
+  }
   return std::exchange(has_uploaded_, true) ? ok() : save();
 }
 
