@@ -28,7 +28,7 @@ struct ReplicaWait {
 
 // Both commands probe at QUORUM, unless the replies to the connection's writes say as much. If the
 // acknowledgements that the primaries hold are too few, WAIT then probes at ALL, and WAITAOF asks
-// the nodes for an fsync. Without a `runtime` they always probe. docs/internals/requests.md, "WAIT".
+// the nodes for an fsync. Without a `runtime` they always probe. See docs/internals/requests.md.
 [[nodiscard]] std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait,
                                                       Runtime* runtime = nullptr);
 

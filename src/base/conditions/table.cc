@@ -40,8 +40,9 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .is_unready = true,
      .is_unavailable = true,
      .cause = "this node has not joined a cluster yet",
-     .remedy = "Check the seeds, the cluster port and the secret. If the cluster has lost its "
-               "majority for good, run `quoris recover` on a surviving member."},
+     .remedy = "Check the seeds, the cluster port and the secret. A node without seeds waits for "
+               "another empty node, unless it has `bootstrap-expect 1`. If the cluster has lost "
+               "its majority for good, run `quoris recover` on a surviving member."},
     {.id = Condition::forming,
      .name = "forming",
      .severity = Severity::warning,

@@ -92,7 +92,7 @@ class DifferenceFinder {
     if (is_new(declared)) {
       return difference("it replaces the default user's password once all members have it", true);
     }
-    return difference("the default user lacks this password until ACL SETUSER adds it",
+    return difference("the default user lacks this password; if it was revoked, replace it here",
                       !adopted_ || adopted_->has_unapplied_password);
   }
 
