@@ -14,7 +14,7 @@ size_t TrackedKeys::memory_of(const Keys::value_type& entry) {
   const auto& [key, readers] = entry;
   const size_t sessions = readers.sessions.capacity() * sizeof(SessionId);
   return allocator_size_class(sizeof entry + 2 * sizeof(void*)) +
-         (key.size() < sizeof key / 2 ? 0 : allocator_size_class(key.size() + 1)) +
+         (key.size() < sizeof(std::string) / 2 ? 0 : allocator_size_class(key.size() + 1)) +
          (sessions == 0 ? 0 : allocator_size_class(sessions));
 }
 
