@@ -270,9 +270,18 @@ TEST_CASE("session: a held client is not read beyond its share, and loses nothin
   CHECK(other.ask({"LLEN", "load"}) == ":200\r\n");
 }
 
+TEST_CASE("session: a blocked client is read on while memory is spare", "[server]") {
+  fails_with("server: a blocked client's input is left unread");
+  TestNode node;
+  TestClient worker = node.connect();
+  worker.ask({"BLPOP", "jobs", "0"});
+  CHECK(fill_share(node, worker).empty());
+}
+
 TEST_CASE("session: a held client's hang-up is noticed behind its unread input", "[server]") {
   fails_with("server: a hang-up behind unread input goes unnoticed");
   TestNode node;
+  REQUIRE(node.set("client-query-buffer-limit", "4mb"));
   TestClient worker = node.connect();
   TestClient other = node.connect();
   worker.ask({"BLPOP", "jobs", "0"});
