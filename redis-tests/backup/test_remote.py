@@ -5,12 +5,14 @@ import re
 import shutil
 import subprocess
 import tarfile
+import time
 import unittest
 
 from support.datasets.all_types import fill
 from support.datasets.stored_data import FOLDER
 from support.fixtures.remotes import REMOTE, RemoteTest
 from support.fixtures.tools import call, url
+from support.harness import wait_until
 
 QUICK = ("--remote", REMOTE, "--init", "--upload-interval", "1s")
 
@@ -94,6 +96,22 @@ class Remote(RemoteTest):
         self.assertEqual((said.count(b"backup of"), said.count(b"restorable from")), (1, 2))
         self.quoris("restore", *self.remote, *self.to)
         self.assertEqual(call(self.target, "GET", "greeting"), b"new")
+
+    def test_a_single_backup_of_an_emptied_source_keeps_and_names_the_one_before(self):
+        source, = self.site()
+        call(source, "SET", "large", os.urandom(100_000))
+        command = ("backup", "--from", url(source), *self.remote, "--retention", "1s")
+        self.quoris(*command, "--init")
+        expired_at = time.time() + 1
+        call(source, "FLUSHALL")
+        wait_until(lambda: time.time() > expired_at, "the retention has passed")
+        self.quoris(*command, says="over twice as large")
+        said = self.quoris("restore", *self.remote, *self.to, says="If the source lost data")
+        until = re.search(rb"--until (\S+)", said)[1].decode()
+        self.quoris("restore", *self.remote, "--until", until, *self.to, says="restored 1 key")
+        self.quoris(*command, "--release", until)
+        self.quoris("restore", *self.remote, "--until", until, *self.to, "--replace", status=1,
+                    says="doesn't reach back")
 
     def test_layout_1_is_restored(self):
         self.unpack_sample()

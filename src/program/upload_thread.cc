@@ -4,11 +4,25 @@
 
 #include <chrono>
 
+#include "net/mapped_file.h"
 #include "program/entry.h"
+#include "tools/backup/archive.h"
 #include "tools/remote/uploader.h"
 #include "tools/restore/moment.h"
 
 namespace quoris::program {
+
+namespace {
+
+Status verify_base(const std::string& path) {
+  const Result<net::MappedFile> file = net::MappedFile::open(path);
+  if (!file) return file.error();
+  const Result<tools::Archive> archive = tools::Archive::open_compressed(
+      {.bytes = file->bytes(), .page_out = &net::MappedFile::page_out});
+  return archive ? ok() : Status(archive.error());
+}
+
+}  // namespace
 
 UploadThread::UploadThread(Disk& disk, const tools::BackupOptions& options)
     : options_(options),
@@ -17,12 +31,14 @@ UploadThread::UploadThread(Disk& disk, const tools::BackupOptions& options)
            .store = store_,
            .clock = clock_,
            .rng = rng_,
-           .log = [this](std::string_view line) {
-             const std::lock_guard lock(mutex_);
-             if (is_stopping_) return;  // a cancelled call is no news
-             const std::string now = tools::restore::format_time(clock_.wall_us() / kUsPerMs);
-             print_to(stdout)(fmt::format("{} {}", now, line));
-           }} {}
+           .log =
+               [this](std::string_view line) {
+                 const std::lock_guard lock(mutex_);
+                 if (is_stopping_) return;  // a cancelled call is no news
+                 const std::string now = tools::restore::format_time(clock_.wall_us() / kUsPerMs);
+                 print_to(stdout)(fmt::format("{} {}", now, line));
+               },
+           .verify_base = &verify_base} {}
 
 UploadThread::~UploadThread() {
   {

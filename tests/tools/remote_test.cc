@@ -125,6 +125,15 @@ struct Site {
     return done ? names : done.error().message;
   }
 
+  Status verify_base(const std::string& path) {
+    const auto file = env.disk().open(path, Disk::Open::read);
+    REQUIRE(file);
+    std::string bytes((*file)->size().value(), '\0');
+    REQUIRE((*file)->read_at(0, bytes));
+    const Result<Archive> archive = Archive::open_compressed({.bytes = bytes});
+    return archive ? ok() : Status(archive.error());
+  }
+
   std::string checked() {
     const Status sound = check(downloads());
     return sound ? "sound" : sound.error().message;
@@ -142,7 +151,9 @@ class Backup {
   explicit Backup(Site& site, const std::string& directory = "backup",
                   const std::string& cluster = "one")
       : site_(site),
-        env_{site.env.disk(), site.store, site.env.clock(), site.env.env().rng, site.log},
+        env_{site.env.disk(),  site.store,
+             site.env.clock(), site.env.env().rng,
+             site.log,         [&site](const std::string& path) { return site.verify_base(path); }},
         catalog_{.disk = site.env.disk(), .directory = directory} {
     options.directory = directory;
     options.starts_remote = true;
@@ -171,6 +182,7 @@ class Backup {
     });
     REQUIRE(writer.add(dump + "\xff" + std::string(8, '\0')));
     REQUIRE(writer.finish({.keys = 2, .stream_offset = base.offset}));
+    if (std::exchange(damages_next_base, false)) file[file.find("\x28\xb5\x2f\xfd") + 8] ^= 1;
     site_.env.disk().put(catalog_.path_of(base), file);
   }
 
@@ -219,6 +231,7 @@ class Backup {
 
   BackupOptions options;
   int64_t count = 0;
+  bool damages_next_base = false;
 
  private:
   Site& site_;
@@ -329,6 +342,23 @@ TEST_CASE("remote backup: local files wait for their upload, up to the size limi
   CHECK(backup.upload().held_ms != 0);
   CHECK(site.restored() == backup.key());
   CHECK(site.restored(before_ms) == "5");
+}
+
+TEST_CASE("remote backup: a damaged base displaces no good one", "[tools]") {
+  fails_with("remote: a damaged base counts");
+  Site site;
+  Backup backup(site);
+  backup.options.retention_ms = 1'000;
+  backup.run(2);
+  backup.damages_next_base = true;
+  backup.add_base();
+  backup.run(12);
+  CHECK(site.restored() == backup.key());
+  CHECK_THAT(site.said, Contains("its keys have the wrong checksum"));
+  backup.add_base();
+  backup.run(12);
+  CHECK(site.restored() == backup.key());
+  CHECK(site.checked() == "sound");
 }
 
 TEST_CASE("remote backup: the state before a gap stays until its release", "[tools]") {

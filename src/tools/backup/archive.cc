@@ -151,7 +151,7 @@ Status ArchiveWriter::finish(const Manifest& manifest) {
   return sink_(skippable_frame(persistence::record_text(kRecordKind, record)));
 }
 
-Result<Archive> Archive::open(FileBytes file) {
+Result<Archive> Archive::open_compressed(FileBytes file) {
   std::string_view bytes = file.bytes;
   const std::string signature = skippable_frame(kSignature);
   if (!bytes.starts_with(signature)) {
@@ -177,9 +177,15 @@ Result<Archive> Archive::open(FileBytes file) {
   }
   if (checksum != checksum_of_frame(archive.frame_))
     return damaged("its keys have the wrong checksum");
+  return archive;
+}
+
+Result<Archive> Archive::open(FileBytes file) {
+  Result<Archive> archive = open_compressed(file);
+  if (!archive) return archive;
   // Whoever reads the keys reports a dump that is damaged.
-  if (const Result<rdb::IndexData> indexes = indexes_of_dump(archive.dump())) {
-    set_indexes(archive.manifest_, *indexes);
+  if (const Result<rdb::IndexData> indexes = indexes_of_dump(archive->dump())) {
+    set_indexes(archive->manifest_, *indexes);
   }
   return archive;
 }

@@ -78,6 +78,8 @@ class Archive {
  public:
   // Verifies every byte. The file outlives the archive. Errors: corrupt, unsupported.
   [[nodiscard]] static Result<Archive> open(FileBytes file);
+  // As open(), but decompresses nothing, so the manifest lacks the search indexes.
+  [[nodiscard]] static Result<Archive> open_compressed(FileBytes file);
 
   [[nodiscard]] const Manifest& manifest() const { return manifest_; }
 

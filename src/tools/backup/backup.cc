@@ -158,7 +158,7 @@ Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
   if (options.has_retention && !options.follows && options.remote.empty())
     return arguments.error("--retention needs --follow or --remote");
   for (const std::string_view flag :
-       {"base-interval", "max-size-mb", "new-source", "release", "upload-interval"}) {
+       {"base-interval", "max-size-mb", "new-source", "upload-interval"}) {
     if (arguments.has(flag) && !options.follows)
       return arguments.error(fmt::format("--{} needs --follow", flag));
   }
@@ -206,8 +206,7 @@ Syntax backup_syntax() {
           {"retention", "DURATION",
            "with --follow: how far back a restore can go; by default 1d. With only --remote: "
            "removes older single backups there"},
-          {"release", "TIME",
-           "with --follow: lets the states before the gaps up to this time expire"},
+          {"release", "TIME", "lets the states before the gaps up to this time expire"},
           {"base-interval", "DURATION",
            "with --follow: the time between full copies; by default 6h"},
           {"new-source", "ID",

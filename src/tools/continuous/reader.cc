@@ -65,6 +65,7 @@ Result<Archive> Reader::open_base(size_t base) const {
   if (!file) return file.error();
   Result<Archive> archive = Archive::open(*file);
   if (!archive) {
+    if (remote != nullptr && archive.error().code == Errc::corrupt) remote->note_damaged(base);
     return Error{archive.error().code,
                  fmt::format("{}: {}{}", path, archive.error().message,
                              base > 0 && catalog.is_continued(base - 1) && remote == nullptr

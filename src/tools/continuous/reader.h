@@ -27,6 +27,8 @@ class RemoteFiles {
 
   // The bytes stay valid until another base is asked for.
   [[nodiscard]] virtual Result<FileBytes> base(size_t base) = 0;
+  // Says that these bytes are no intact archive.
+  virtual void note_damaged(size_t base) = 0;
   [[nodiscard]] virtual uint64_t journal_end() const = 0;
   // As JournalFiles::read(), for an offset between this base and the next.
   [[nodiscard]] virtual Status read_journal(size_t base, uint64_t offset,

@@ -48,7 +48,7 @@ bool ChainFiles::skip_damaged_base() {
   const size_t damaged = std::exchange(damaged_base_, SIZE_MAX);
   if (damaged == SIZE_MAX || damaged == 0) return false;
   chain_.bases.erase(chain_.bases.begin() + static_cast<ptrdiff_t>(damaged));
-  journal_base_ = SIZE_MAX;
+  journal_base_ = downloaded_base_ = SIZE_MAX;
   return true;
 }
 

@@ -37,6 +37,8 @@ class ChainFiles final : public continuous::RemoteFiles {
 
   [[nodiscard]] Result<FileBytes> base(size_t base) override;
 
+  void note_damaged(size_t base) override { damaged_base_ = base; }
+
   [[nodiscard]] uint64_t journal_end() const override { return chain_.end; }
 
   [[nodiscard]] Status read_journal(size_t base, uint64_t offset,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -23,6 +24,8 @@ struct UploadEnvironment {
   Clock& clock;
   Rng& rng;
   LineSink log;
+  // Checks the checksums of a local base. Errors: corrupt if they fail.
+  std::function<Status(const std::string& path)> verify_base;
 };
 
 class Claim {

@@ -67,9 +67,11 @@ struct Survey {
 void warn_of_gap(const Survey& survey, const Candidate& chosen, const LineSink& print) {
   int64_t end_ms = 0;
   for (const Candidate& it : survey.candidates) {
-    if (!it.index->is_single() && it.end_ms < chosen.begin_ms) end_ms = std::max(end_ms, it.end_ms);
+    const bool has_more = !it.index->is_single() || suggests_loss(it.chain->bases.front().size,
+                                                                  chosen.chain->bases.back().size);
+    if (has_more && it.end_ms < chosen.begin_ms) end_ms = std::max(end_ms, it.end_ms);
   }
-  if (end_ms == 0 || chosen.index->is_single()) return;
+  if (end_ms == 0) return;
   print("WARNING: the backup has a gap. If the source lost data then, restore with --until " +
         restore::format_time(end_ms));
 }

@@ -88,6 +88,11 @@ struct Index {
   static constexpr FieldList<&Index::interval_ms, &Index::source, &Index::chains> kFields{};
 };
 
+// Single backups know of no gaps, so a base of less than half the size stands for one.
+[[nodiscard]] inline bool suggests_loss(uint64_t earlier_bytes, uint64_t later_bytes) {
+  return earlier_bytes > 2 * later_bytes;
+}
+
 // Returns "KIND-TIME-RANDOM".
 [[nodiscard]] std::string new_writer(std::string_view kind, int64_t now_ms, Rng& rng);
 // Returns the time in a writer's name, or nothing if this is no writer of that kind.

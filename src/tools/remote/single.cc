@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "tools/remote/index.h"
 #include "tools/remote/piece.h"
+#include "tools/restore/moment.h"
 
 namespace quoris::tools::remote {
 
@@ -45,9 +48,24 @@ Status upload_single(const BackupEnvironment& environment, const BackupOptions& 
   }
   environment.print("uploaded the backup to " + store.name());
   if (!options.has_retention) return ok();
+  const Result<std::vector<Index>> indexes = read_indexes(store, [](std::string_view /*why*/) {});
+  if (!indexes) return indexes.error();
+  // After a loss at the source, a tiny backup must not displace the only copy of the data.
+  std::set<std::string, std::less<>> held;
+  for (const Index& other : *indexes) {
+    if (!other.is_single() || other.chains.empty() || other.chains[0].bases.empty()) continue;
+    const StoredBase& earlier = other.chains[0].bases[0];
+    if (earlier.id.time_ms <= options.release_ms || !suggests_loss(earlier.size, base.size))
+      continue;
+    held.insert(other.writer);
+    environment.print(fmt::format(
+        "WARNING: keeping the backup of {0}, which is over twice as large. To let it expire, add "
+        "--release {0}",
+        restore::format_time(earlier.id.time_ms)));
+  }
   return remove_writers(store, [&](std::string_view writer) {
-    return writer_start_ms(writer, kSingleWriter).value_or(INT64_MAX) <
-           began_ms - options.retention_ms;
+    return !held.contains(writer) && writer_start_ms(writer, kSingleWriter).value_or(INT64_MAX) <
+                                         began_ms - options.retention_ms;
   });
 }
 

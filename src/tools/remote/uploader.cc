@@ -242,7 +242,9 @@ Status Uploader::upload_journal_piece(Chain& chain, persistence::JournalFiles& j
 // The newest base of each chain goes first, because it makes the newest state restorable.
 Status Uploader::upload_bases() {
   for (auto chain = index_.chains.rbegin(); chain != index_.chains.rend(); ++chain) {
-    const auto is_unfinished = [](const StoredBase& base) { return base.uploaded() < base.size; };
+    const auto is_unfinished = [this](const StoredBase& base) {
+      return base.uploaded() < base.size && !damaged_bases_.contains(base.id.name());
+    };
     auto& bases = chain->bases;
     const auto started = std::ranges::find_if(
         bases, [&](const StoredBase& base) { return is_unfinished(base) && !base.runs.empty(); });
@@ -254,7 +256,7 @@ Status Uploader::upload_bases() {
     Status done = upload_base_piece(base);
     while (done && is_unfinished(base) && elapsed_ms() < options_.upload_interval_ms)
       done = upload_base_piece(base);
-    if (!done || is_unfinished(base)) return done;
+    if (!done || base.uploaded() < base.size) return done;
     const std::string line = fmt::format("uploaded the base of {} to {}",
                                          restore::format_time(base.id.time_ms), env_.store.name());
     folders_.erase(base.id.name());
@@ -271,6 +273,17 @@ Status Uploader::upload_base_piece(StoredBase& base) {
   const Result<std::string> bytes =
       read_part(env_.disk, catalog_.path_of(base.id), begin, piece_bytes_);
   if (!bytes) return bytes.error();
+  // With its last piece a base counts as restorable, and lets the one before it expire.
+  if (begin + bytes->size() == base.size && !QUORIS_PLANTED("remote: a damaged base counts")) {
+    Status sound = env_.verify_base(catalog_.path_of(base.id));
+    if (!sound && sound.error().code != Errc::corrupt) return sound;
+    if (!sound) {
+      damaged_bases_.insert(base.id.name());
+      env_.log(fmt::format("WARNING: not uploading {}: {}", catalog_.path_of(base.id),
+                           sound.error().message));
+      return ok();
+    }
+  }
   Result<Run> run = put(base.id.name(), *bytes);
   if (!run) return run.error();
   run->begin = begin;

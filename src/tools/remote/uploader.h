@@ -53,9 +53,10 @@ class Uploader {
   Claim claim_;
   continuous::Catalog catalog_;
   Index index_;
-  std::map<std::string, Run> folders_;  // that take the next pieces, by stream
-  std::set<std::string> in_use_;        // the folders of the indexes that the next sweep keeps
-  std::string users_;                   // the last upload of the users' log
+  std::map<std::string, Run> folders_;   // that take the next pieces, by stream
+  std::set<std::string> in_use_;         // the folders of the indexes that the next sweep keeps
+  std::set<std::string> damaged_bases_;  // by name; their uploads stay unfinished
+  std::string users_;                    // the last upload of the users' log
   Run users_run_;
   std::string damage_;  // the last that was found in the local journal
   uint64_t piece_bytes_;
