@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: this node has not joined a cluster yet. Check the seeds, the cluster port and the secret. If the cluster has lost its majority for good, run `quoris recover` on a surviving member.
+            {{ $labels.instance }}: this node has not joined a cluster yet. Check the seeds, the cluster port and the secret. A node without seeds waits for another empty node, unless it has `bootstrap-expect 1`. If the cluster has lost its majority for good, run `quoris recover` on a surviving member.
       - alert: QuorisForming
         expr: >-
           quoris_condition{name="forming"}
