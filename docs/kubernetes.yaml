@@ -1,4 +1,4 @@
-# A cluster of three nodes for Kubernetes. docs/kubernetes.md says how to use it.
+# A cluster of three nodes for Kubernetes. docs/install.md says how to use it.
 # Generated from docs/chart by scripts/render-chart.
 ---
 apiVersion: networking.k8s.io/v1

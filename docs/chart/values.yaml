@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to use the chart.
+# docs/install.md explains how to use the chart.
 
 # Objects are named after the release. Choose another name at installation only: volumes have it too.
 nameOverride: "" # gives RELEASE-nameOverride

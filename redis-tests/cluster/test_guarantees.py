@@ -1,4 +1,4 @@
-"""Statements of README.md and docs/consistency.md; docs/internals/guarantees.md lists more."""
+"""Statements of README.md and docs/guarantees.md; docs/internals/guarantees.md lists more."""
 
 from support.cluster import DOWN_S, RETURN_S, ClusterTest
 from support.harness import start_quoris

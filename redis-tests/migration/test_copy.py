@@ -27,7 +27,7 @@ from support.tls_server import Certificates, TlsServer
 LIBRARY = "#!lua name=%s\nredis.register_function('answer', function() return 42 end)"
 FORBIDDEN = ("SYNC", "PSYNC", "REPLCONF", "REPLICAOF", "CONFIG", "MIGRATE", "DEBUG", "MONITOR")
 FAILING = "BITFIELD %s OVERFLOW FAIL INCRBY u8 80 -1"
-# The permissions that docs/copy.md lists.
+# The permissions that docs/migration.md lists.
 READER = "~* &* +@read +@connection +@pubsub +info +time +cluster +function|list"
 WRITER = READER + " +@write +@transaction"
 

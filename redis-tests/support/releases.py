@@ -34,7 +34,7 @@ def start_release(cluster, binary, count):
 
 
 def roll_back(cluster, node):
-    """Returns a member to the previous release, as docs/upgrade.md says. It refills from the
+    """Returns a member to the previous release, as docs/cluster.md says. It refills from the
     others, and has a new node number afterwards."""
     others = cluster.others(node)
     cluster.wait_settled()

@@ -52,7 +52,7 @@ void Forming::add_merge(std::vector<topology::MapChange>& changes) {
   const std::string line = fmt::format(
       "cluster: the upgrade from a build without replication is not finished: until all members "
       "are upgraded and running, each node serves only the keys that it stores itself, with no "
-      "replicas (see docs/upgrade.md). Still waiting for {}",
+      "replicas (see \"Upgrade\" in docs/cluster.md). Still waiting for {}",
       join_strings(names, ", "));
   if (awaited_.may_log(line, context_.env.clock.monotonic_ns())) {
     context_.log.write(LogLevel::notice, "{}", line);

@@ -1,7 +1,7 @@
 """Concurrent clients at all nodes of a cluster, and a record of what they were told.
 
 Each client sends one command after the other, at a level of its own, and goes to another node when
-one fails, or after a while. Levels are mixed on each key: docs/consistency.md promises that QUORUM,
+one fails, or after a while. Levels are mixed on each key: docs/guarantees.md promises that QUORUM,
 STRONG and ALL are linearizable together.
 """
 

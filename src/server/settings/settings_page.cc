@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
+#include <map>
 
+#include "base/assert.h"
 #include "server/settings/setting_row.h"
 
 namespace quoris::server {
@@ -31,8 +32,8 @@ You can give a setting in four ways:
   and keeps its comments and order.
 
 Flags override the environment, which overrides the file. Unknown names and bad values make startup
-fail with one message each and exit status 1; an unknown environment variable is only a warning.
-`quoris check-config path/quoris.conf` validates the settings without starting the server.
+fail with one message each and exit status 1. `quoris check-config path/quoris.conf` validates the
+settings without starting the server.
 
 Settings have the same names and values as in Redis and Valkey. Their settings without effect here
 (`rdbcompression`, `dynamic-hz`) are listed in one warning. Those that cannot safely be ignored
@@ -40,8 +41,8 @@ Settings have the same names and values as in Redis and Valkey. Their settings w
 
 Some settings are stored in the cluster map. `CONFIG SET` changes them, one at a time, for all nodes
 including those that join later; `rack` and `weight` apply to the node that you ask. A rolling
-restart with a new value also [changes them](operations.md#change-the-configuration). `CONFIG SET`
-also [changes all nodes](operations.md#settings) where a setting's entry says so.
+restart with a new value also [changes them](cluster.md#change-the-configuration). `CONFIG SET`
+also [changes all nodes](cluster.md#change-settings-at-run-time) where a setting's entry says so.
 
 Sizes take a unit: `k` is 1000 and `kb` 1024; likewise `m`, `mb`, `g` and `gb`. Unlike in Redis, a
 size that overflows 64 bits is refused. At startup, but not in `CONFIG SET`, a single size can also
@@ -50,7 +51,71 @@ memory limit, or of the machine's memory if there is no limit.
 
 Paths are relative to the directory where the server was started; CONFIG REWRITE writes `data-dir`,
 `logfile` and `pidfile` as absolute paths.
+
+Settings that few installations need to change are marked as tunables, and come last.
 )";
+
+constexpr std::string_view kTunablesHead = R"(
+## Tunables
+
+The defaults of these settings suit almost every installation. Change one only to solve a problem
+that you have measured.
+)";
+
+constexpr std::string_view kTunables[] = {
+    "acllog-max-len",
+    "active-defrag-cycle-max",
+    "active-defrag-ignore-bytes",
+    "active-defrag-threshold-lower",
+    "atomic-multi-key-commands",
+    "auto-aof-rewrite-min-size",
+    "auto-aof-rewrite-percentage",
+    "busy-failover-delay",
+    "close-on-uncertain",
+    "degraded-latency",
+    "disable-thp",
+    "hash-max-listpack-entries",
+    "hash-max-listpack-value",
+    "hll-sparse-max-bytes",
+    "hz",
+    "lazyfree-lazy-eviction",
+    "lazyfree-lazy-expire",
+    "lazyfree-lazy-server-del",
+    "lazyfree-lazy-user-del",
+    "lazyfree-lazy-user-flush",
+    "lfu-decay-time",
+    "lfu-log-factor",
+    "list-compress-depth",
+    "list-max-listpack-size",
+    "maxmemory-eviction-tenacity",
+    "maxmemory-samples",
+    "pubsub-counts-cluster",
+    "repair-interval",
+    "replica-reads",
+    "replication-buffer-limit",
+    "restore-retention-size",
+    "script-memory-limit",
+    "script-undo-limit",
+    "set-max-intset-entries",
+    "set-max-listpack-entries",
+    "set-max-listpack-value",
+    "shutdown-drain-time",
+    "spread-replicas",
+    "stream-idmp-always-show",
+    "stream-node-max-bytes",
+    "stream-node-max-entries",
+    "tcp-backlog",
+    "tls-session-cache-size",
+    "tls-session-cache-timeout",
+    "tls-session-caching",
+    "transaction-size-limit",
+    "zset-max-listpack-entries",
+    "zset-max-listpack-value",
+};
+
+bool is_tunable(const SettingRow& row) {
+  return std::ranges::find(kTunables, row.name) != std::end(kTunables);
+}
 
 std::string default_of(const SettingRow& row) {
   static const SettingValues defaults;
@@ -78,7 +143,7 @@ std::string wrapped(std::string_view text) {
 }
 
 std::string section(const SettingRow& row) {
-  std::string text;
+  std::string text = is_tunable(row) ? "Tunable. " : "";
   if (!row.alias.empty()) text += fmt::format("Also `{}`. ", row.alias);
   text += fmt::format("Default: {}. Values: {}.", default_of(row), allowed_values(row));
   if (row.has(in_map)) {
@@ -95,11 +160,18 @@ std::string section(const SettingRow& row) {
 
 std::string settings_page() {
   std::string page(kIntroduction);
-  std::optional<SettingGroup> group;
+  std::map<SettingGroup, std::string> groups;
   for (const SettingRow& row : setting_rows()) {
-    if (group != row.group) page += fmt::format("\n## {}\n", group_title(row.group));
-    group = row.group;
-    page += section(row);
+    if (!is_tunable(row)) groups[row.group] += section(row);
+  }
+  for (const auto& [group, sections] : groups) {
+    page += fmt::format("\n## {}\n{}", group_title(group), sections);
+  }
+  page += kTunablesHead;
+  for (const std::string_view name : kTunables) {
+    const SettingRow* row = find_setting(name);
+    QUORIS_ASSERT(row != nullptr);
+    page += section(*row);
   }
   return page;
 }

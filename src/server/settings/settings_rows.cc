@@ -230,7 +230,7 @@ constexpr SettingRow kRows[] = {
              "client is disconnected at once above the hard limit, or after the given seconds "
              "above the soft limit. 0: no limit. Slow readers cost memory but delay no other "
              "client. With a limit, one large reply on a slow link can close the connection. "
-             "Classes that you omit keep their limits. For `replica`, see docs/followers.md."},
+             "Classes that you omit keep their limits. For `replica`, see docs/standby.md."},
     {.name = "proto-max-bulk-len",
      .group = SettingGroup::limits,
      .flags = all_nodes,

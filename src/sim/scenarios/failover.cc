@@ -32,7 +32,7 @@ class FailoverScenario final : public OutageScenario {
  private:
   static constexpr size_t kOwners = 6;
   static constexpr uint64_t kPauseMaxUs = 150'000;
-  static constexpr uint64_t kRequestTimeoutUs = 2'500'000;  // as docs/failures.md promises
+  static constexpr uint64_t kRequestTimeoutUs = 2'500'000;  // as docs/settings.md promises
   // From the new map to the answer of a retry, on the slowest network and disk of the search.
   static constexpr uint64_t kTakeoverUs = 300'000;
   // Half of the killed nodes restart within kOutageMinUs, and so keep their partitions.

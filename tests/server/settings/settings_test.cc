@@ -504,4 +504,20 @@ TEST_CASE("settings page: every setting has its section", "[settings]") {
   }
 }
 
+TEST_CASE("settings page: tunables are marked, and come last", "[settings]") {
+  const std::string page = settings_page();
+  const size_t tunables = page.find("\n## Tunables\n");
+  REQUIRE(tunables != std::string::npos);
+  CHECK(page.rfind("\n## ") == tunables);
+  CHECK(page.find("\n### maxmemory\n") < tunables);
+  CHECK(page.find("\n### replica-reads\n") > tunables);
+  for (const SettingRow& row : setting_rows()) {
+    INFO(row.name);
+    const std::string heading = "\n### " + std::string(row.name) + "\n\n";
+    const size_t at = page.find(heading);
+    CHECK(page.rfind(heading) == at);
+    CHECK((page.find(heading + "Tunable. ") == at) == (at > tunables));
+  }
+}
+
 }  // namespace quoris::server::settings_test
