@@ -5,6 +5,8 @@ each pair of columns shows these two. A row fails if it breaks the same limit in
 twice Redis's CPU time on a node, four times in a cluster, three times Redis's growth, or 1.5 times
 the previous release's CPU time. In tests/bench/command_costs/ceilings.txt, accepted rows have their
 own values for the first three. The README.md beside it has the method and the exceptions.
+
+With --slow-disk it counts instead the fsyncs and the round trips that each row waits for.
 """
 
 import argparse
@@ -19,7 +21,7 @@ import subprocess
 import sys
 
 from bench_peers import start_peer
-from command_costs import rules, table
+from command_costs import rules, table, waits
 from command_costs.measurement import Side, warm_free_pages
 from command_costs.report import Report
 from cost import choices_of, positive, start_cluster
@@ -135,11 +137,18 @@ def parse_options():
                         help=f"the Quoris binary to compare with (builds {table.PREVIOUS_RELEASE})")
     parser.add_argument("--measurements", type=positive(int), default=rules.MEASUREMENTS,
                         help="how often a row must break a limit to fail (%(default)s)")
+    parser.add_argument("--slow-disk", metavar="MS", type=positive(int), nargs="?", const=10,
+                        help="count waits, with this even time for an fsync or a round trip "
+                             "(%(const)s); a busy machine needs more")
+    parser.add_argument("--all", action="store_true",
+                        help="with --slow-disk, also print the rows that wait no longer than a SET")
     parser.add_argument("--list", action="store_true", help="print the rows and run nothing")
     options = parser.parse_args()
     options.rows = [row for row in table.all_rows() if options.rows.search(str(row))]
     if not options.rows:
         parser.error("no row matches")
+    if options.slow_disk and options.slow_disk % 2:
+        parser.error("--slow-disk must be even, because FAULT delays by whole milliseconds")
     if not set(options.sides) & set(rules.LIMITS):
         parser.error("--sides needs node or cluster")
     if "redis" not in options.sides:
@@ -153,6 +162,9 @@ def main(options):
         print(*options.rows, sep="\n")
         return 0
     need_quoris()
+    if options.slow_disk:
+        waits.run(options.rows, options.slow_disk, options.all)
+        return 0
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     if "previous" in options.sides and not options.previous:

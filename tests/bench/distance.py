@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import functools
 import multiprocessing
+import selectors
 
 FAR_HOST = "127.0.0.2"
 READ_BYTES = 1 << 18
@@ -23,8 +24,12 @@ async def relay(reader, writer, delay_s):
 
 async def connect(port, round_trip_s, reader, writer):
     await asyncio.sleep(round_trip_s)  # TCP's handshake
-    far_reader, far_writer = await asyncio.open_connection("127.0.0.1", port,
-                                                           local_addr=(FAR_HOST, 0))
+    try:
+        far_reader, far_writer = await asyncio.open_connection("127.0.0.1", port,
+                                                               local_addr=(FAR_HOST, 0))
+    except OSError:
+        writer.close()
+        return
     await asyncio.gather(relay(reader, far_writer, round_trip_s / 2),
                          relay(far_reader, writer, round_trip_s / 2))
 
@@ -39,7 +44,13 @@ async def serve(ports, round_trip_s, ready):
 @contextlib.contextmanager
 def distance(ports, round_trip_s):
     ready = multiprocessing.Event()
-    process = multiprocessing.Process(target=lambda: asyncio.run(serve(ports, round_trip_s, ready)))
+
+    def run():
+        # epoll would round each delay up to whole milliseconds.
+        loop = asyncio.SelectorEventLoop(selectors.SelectSelector())
+        loop.run_until_complete(serve(ports, round_trip_s, ready))
+
+    process = multiprocessing.Process(target=run)
     process.start()
     try:
         assert ready.wait(10), "the relay did not start"

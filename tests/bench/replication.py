@@ -1,18 +1,13 @@
-"""What it costs to keep data on three nodes, beside a redis-server with two replicas, and how soon
-clients go on when a node is gone.
+"""How soon clients go on when one of three nodes is gone, and what its return costs.
 
-Run by `scripts/bench replication`; not a test, for what it measures depends on the machine. All
-servers share the processors with the load, so that CPU per round counts more than the rate.
+Run by `scripts/bench replication`; not a test, for what it measures depends on the machine.
 
-Parts: requests (rounds of one write of the client, in turn with redis-server: there WAIT 1 stands
-behind each round's SETs), strong (GET at STRONG beside a node alone), reads (GETs through another
-node while primaries are killed), kill, stop, cut (the first write that succeeds of a key whose
-primary was killed, held still, cut off; through another node, tried every 10 ms); and, in
-upkeep.py, what a cluster costs that lives on:
+Parts: reads (GETs through another node while primaries are killed), kill, stop, cut (the first
+write that succeeds of a key whose primary was killed, held still, cut off; through another node,
+tried every 10 ms); and, in upkeep.py, what a cluster costs that lives on:
 """
 
 import argparse
-import math
 import multiprocessing
 import random
 import statistics
@@ -21,7 +16,7 @@ import time
 from load import cpu_ns, row
 from support.cluster import SHARDED, Cluster  # load.py has set the path
 from bench_peers import start_peer
-from support.harness import start_quoris, wait_until
+from support.harness import wait_until
 from replicated import PATIENCE_S, Rounds, is_settled, started
 from support.resp import Client, Closed
 from support import namespaces
@@ -31,8 +26,6 @@ TRY_EVERY_S = 0.01
 ANSWER_S = 3.0  # above the nodes' own timeout
 WATCH_EVERY_S = 0.002
 READ_KEYS, READERS, READ_S = 300, 8, 2.0
-SET = r"SET {%s}:__key__ 0123456789abcdef\r\n"
-GET = r"GET {%s}:__key__\r\n"
 WAIT = r"WAIT 1 0\r\n"
 
 
@@ -49,11 +42,6 @@ def primary_of(cluster, key):
     """The node that leads the key's partition."""
     name = cluster.up[0].ask("RING", "KEY", key)["primary"].split()[0]
     return next(node for node in cluster.nodes if node.name == name)
-
-
-def tag_of(cluster, node):
-    """A hash tag whose keys the node leads."""
-    return next(str(tag) for tag in range(100_000) if primary_of(cluster, str(tag)) is node)
 
 
 class Peers:
@@ -75,71 +63,6 @@ class Peers:
     def remove(self):
         for server in self.servers:
             server.stop()
-
-
-def compare(what, measure, other, options):
-    """Both in turn; medians, and how many times as much the peer gets through."""
-    ours, theirs = [], []
-    for _ in range(options.rounds or 5):
-        ours.append(measure())
-        theirs.append(other())
-    median = [[statistics.median(values) for values in zip(*each)] for each in (ours, theirs)]
-    row(what, *(f"{rate:,.0f}/s, {cpu:.1f} us, {p50 / 1000:.1f} / {p99 / 1000:.1f} ms"
-                for rate, cpu, p50, p99 in median),
-        f"{median[0][0] / median[1][0]:.2f}", f"{median[1][1] / median[0][1]:.2f}")
-
-
-def requests(options):
-    seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
-    row("rounds of 50 connections", "three nodes", "the other", "rate", "rounds per CPU")
-    row(*["---"] * 5)
-    for fsync in ("everysec", "always"):
-        cluster, peers = Cluster(*SHARDED, "--appendfsync", fsync), Peers(fsync)
-        try:
-            started(cluster, 3)
-            node, other = cluster.nodes[:2]
-            tag, far = tag_of(cluster, node), tag_of(cluster, other)
-
-            def ours(replies, text, port=node.port):
-                return rounds(port, cluster.pids(), replies, seconds, text)
-
-            def theirs(replies, text):
-                return rounds(peers.port, peers.pids(), replies, seconds, text)
-
-            one, far_one, read = SET % tag, SET % far, GET % tag
-            compare(f"{fsync}: SET on its primary; SET and WAIT 1", lambda: ours(1, one),
-                    lambda: theirs(2, one + WAIT), options)
-            compare("16 SETs; and WAIT 1", lambda: ours(16, one * 16),
-                    lambda: theirs(17, one * 16 + WAIT), options)
-            compare("SET through another node; on its primary", lambda: ours(1, far_one),
-                    lambda: ours(1, one), options)
-            compare("16 SETs through another node; on their primary",
-                    lambda: ours(16, far_one * 16), lambda: ours(16, one * 16), options)
-            if fsync == "everysec":
-                compare("GET on its primary; on redis-server", lambda: ours(1, read),
-                        lambda: theirs(1, read), options)
-        finally:
-            cluster.remove()
-            peers.remove()
-
-
-def strong(options):
-    """GET at STRONG on its primary, beside one node that stands for itself."""
-    seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
-    cluster = Cluster(*SHARDED, "--consistency", "STRONG", "--appendfsync", "everysec")
-    alone = start_quoris()
-    try:
-        started(cluster, 3)
-        node = cluster.nodes[0]
-        read = GET % tag_of(cluster, node)
-        # The primary's own CPU: the others have next to nothing to do for a read.
-        for times in (1, 16):
-            compare(f"{times} GET at STRONG on its primary; on a node alone",
-                    lambda: rounds(node.port, [node.pid], times, seconds, read * times),
-                    lambda: rounds(alone.port, [alone.pid], times, seconds, read * times), options)
-    finally:
-        cluster.remove()
-        alone.stop()
 
 
 def read_on(port, until, waits):
@@ -241,7 +164,7 @@ def cut(options):
 
 
 PARTS = {part.__name__: part
-         for part in (requests, strong, reads, kill, stop, cut, *upkeep.PARTS)}
+         for part in (reads, kill, stop, cut, *upkeep.PARTS)}
 
 
 def main():
@@ -249,10 +172,7 @@ def main():
                                      description=__doc__ + upkeep.__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--parts", default=",".join(PARTS), help=f"of {', '.join(PARTS)} (all)")
-    parser.add_argument("--rounds", type=int,
-                        help="of requests and strong (5), reads (10), kill, stop and cut (50)")
-    parser.add_argument("--seconds", type=float,
-                        help="of each measurement of requests and strong (3)")
+    parser.add_argument("--rounds", type=int, help="of reads (10), kill, stop and cut (50)")
     parser.add_argument("--keys", type=int, default=5_000_000,
                         help="of back, equal and join (5,000,000); churn takes a fifth")
     parser.add_argument("--partitions", type=int, default=512,

@@ -7,7 +7,8 @@
 // round. With -r the connections take turns to begin a round in time, and one that is late catches
 // up: what it waited for counts in its latency. A text `@<file>` names a file with one command per
 // line; each round then consists of <replies per round> random lines. With `%<file>`, a round is
-// one random line.
+// one random line. A text `&<round>|<round>...` lists rounds to draw from. Each of these has steps
+// `<replies> <commands>` with tabs between them, and a step is sent when the last one is answered.
 //
 // Prints "rounds seconds p50 p99 errors", latencies in microseconds, after the seconds or at
 // SIGTERM, and ends with 1 if a reply was an error. Replies have to be of one line each, or bulk
@@ -31,6 +32,7 @@
 #include <deque>
 #include <fstream>
 #include <random>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,10 +47,16 @@ constexpr uint64_t kTimer = UINT64_MAX;  // among the numbers of connections
 
 volatile std::sig_atomic_t is_asked_to_end = 0;
 
+struct Step {
+  size_t replies = 0;
+  std::string pattern;
+};
+
 struct Text {
   std::string pattern;
   std::vector<std::string> commands;  // if not empty, a round draws from these instead
   bool has_whole_rounds = false;      // each of them is a round
+  std::vector<std::vector<Step>> stepped_rounds = {};  // if not empty, a round is one of these
 };
 
 struct Connection {
@@ -56,6 +64,8 @@ struct Connection {
   const Text* text = nullptr;
   std::string received;
   size_t replies = 0;
+  size_t expected = 0;
+  std::span<const Step> later_steps;
   bool is_busy = false;
   Clock::time_point began;
   std::deque<Clock::time_point> late;  // rounds that should have begun since
@@ -161,15 +171,35 @@ class Load {
   void begin(Connection& connection, Clock::time_point due) {
     connection.began = due;
     connection.is_busy = true;
-    std::string text = connection.text->pattern;
-    for (size_t at = text.find(kKey); at != std::string::npos; at = text.find(kKey, at)) {
-      text.replace(at, kKey.size(), std::to_string(kKeys + random_() % kKeys));
+    if (const auto& rounds = connection.text->stepped_rounds; !rounds.empty()) {
+      connection.later_steps = rounds[random_() % rounds.size()];
+      return send_step(connection);
     }
+    std::string text = with_keys(connection.text->pattern);
     const std::vector<std::string>& commands = connection.text->commands;
     const size_t lines = connection.text->has_whole_rounds ? 1 : replies_;
     for (size_t i = 0; i < lines && !commands.empty(); ++i) {
       text += commands[random_() % commands.size()];
     }
+    send(connection, text, replies_);
+  }
+
+  void send_step(Connection& connection) {
+    const Step& step = connection.later_steps.front();
+    connection.later_steps = connection.later_steps.subspan(1);
+    send(connection, with_keys(step.pattern), step.replies);
+  }
+
+  std::string with_keys(std::string text) {
+    for (size_t at = text.find(kKey); at != std::string::npos; at = text.find(kKey, at)) {
+      text.replace(at, kKey.size(), std::to_string(kKeys + random_() % kKeys));
+    }
+    return text;
+  }
+
+  static void send(Connection& connection, std::string_view text, size_t replies) {
+    connection.replies = 0;
+    connection.expected = replies;
     for (std::string_view rest = text; !rest.empty();) {
       const ssize_t sent = ::send(connection.socket, rest.data(), rest.size(), MSG_NOSIGNAL);
       if (sent <= 0) fail("the server has closed the connection");
@@ -182,10 +212,10 @@ class Load {
     if (size <= 0) fail("the server has closed the connection");
     connection.received.append(input_.data(), static_cast<size_t>(size));
     count(connection);
-    if (connection.replies < replies_) return;
+    if (connection.replies < connection.expected) return;
+    if (!connection.later_steps.empty()) return send_step(connection);
     const double took = elapsed(connection.began);
     latencies_us_.push_back(static_cast<uint32_t>(took * 1e6));
-    connection.replies = 0;
     connection.is_busy = false;
     if (timer_ == -1) return begin(connection, Clock::now());
     if (connection.late.empty()) return;
@@ -237,7 +267,29 @@ std::string unescaped(std::string_view text) {
   return bytes;
 }
 
+std::vector<std::string_view> split(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  while (true) {
+    const size_t end = text.find(separator);
+    parts.push_back(text.substr(0, end));
+    if (end == std::string_view::npos) return parts;
+    text.remove_prefix(end + 1);
+  }
+}
+
+Text stepped_text_of(std::string_view rounds) {
+  Text text;
+  for (const std::string_view round : split(rounds, '|')) {
+    std::vector<Step>& steps = text.stepped_rounds.emplace_back();
+    for (const std::string_view step : split(round, '\t')) {
+      steps.push_back({number_of(step), unescaped(step.substr(step.find(' ') + 1))});
+    }
+  }
+  return text;
+}
+
 Text text_of(std::string_view word) {
+  if (word.starts_with('&')) return stepped_text_of(word.substr(1));
   if (word.find_first_of("@%") != 0) return {.pattern = unescaped(word), .commands = {}};
   Text text;
   text.has_whole_rounds = word.starts_with('%');
@@ -252,12 +304,10 @@ Text text_of(std::string_view word) {
 
 std::vector<uint16_t> ports_of(std::string_view text) {
   std::vector<uint16_t> ports;
-  while (true) {
-    ports.push_back(static_cast<uint16_t>(number_of(text)));
-    const size_t comma = text.find(',');
-    if (comma == std::string_view::npos) return ports;
-    text.remove_prefix(comma + 1);
+  for (const std::string_view port : split(text, ',')) {
+    ports.push_back(static_cast<uint16_t>(number_of(port)));
   }
+  return ports;
 }
 
 }  // namespace

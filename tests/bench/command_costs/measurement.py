@@ -94,9 +94,15 @@ class Side:
             self._set_up(step)
 
     def run_once(self, row):
+        self._send(self.prepared_operations(row, 1))
+
+    def prepared_operations(self, row, count):
+        """Prepares up to `count` operations, and returns the requests of each."""
+        if row.preparation and "@j" not in row.text:
+            count = 1
         self._clear_scratch_keys()
-        self._prepare(row, 1)
-        self._send(self._operations(row.steps, 1))
+        self._prepare(row, count)
+        return self._operations(row.steps, count)
 
     def samples_us(self, row):
         """An endless series of samples: the busiest node's CPU time per operation."""
@@ -145,9 +151,7 @@ class Side:
         if "@j" in row.text:
             count = max(1, min(PREPARED_OPERATIONS, PREPARED_ELEMENTS // self.size))
         while True:
-            self._clear_scratch_keys()
-            self._prepare(row, count)
-            operations, before = self._operations(row.steps, count), self._cpu_s()
+            operations, before = self.prepared_operations(row, count), self._cpu_s()
             self._send(operations)
             yield self._spent_s(before)[0] / count * 1e6
 
