@@ -2,15 +2,13 @@
 
 import json
 import os
-import shutil
 import subprocess
-import tempfile
 import threading
 import unittest
 import urllib.request
 
 from support import harness
-from support.cluster import steady_port
+from support.fixtures.built_clone import built_clone, free_base_port
 from support.fixtures.slots_ports import listed_ports
 from support.resp import Client
 
@@ -20,17 +18,8 @@ SAID_S = 30
 @unittest.skipIf(harness.quoris_is_oracle(), "the script runs Quoris")
 class ClusterScript(unittest.TestCase):
     def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="quoris-scripts-")
-        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-        scripts = os.path.join(self.folder, "scripts")
-        os.makedirs(os.path.join(self.folder, "build/release"))
-        os.mkdir(scripts)
-        for name in ("cluster", "lib.sh"):
-            shutil.copy(os.path.join(harness.ROOT, "scripts", name), scripts)
-        os.symlink("/bin/true", os.path.join(scripts, "build"))
-        os.symlink(harness.QUORIS, os.path.join(self.folder, "build/release/quoris"))
-        # The nodes' own ports lie up to 2000 higher: below those that the system gives to callers.
-        self.port = str(next(port for port in iter(steady_port, None) if port < 31_000))
+        self.folder = built_clone(self.addCleanup)
+        self.port = str(free_base_port())
 
     def start(self, count, *options, password=""):
         script = subprocess.Popen(
@@ -75,6 +64,10 @@ class ClusterScript(unittest.TestCase):
         self.hear(self.start(2, "--slots-port", str(first)), f"redis-cli -c -p {first}")
         wanted = {first, first + 1}, {first + 1000, first + 1001}
         harness.wait_until(lambda: listed_ports(first) == wanted, "the ports are listed")
+
+    def test_without_sentinel_ports_the_nodes_show_a_cluster(self):
+        self.hear(self.start(1, "--sentinel-port", "0"), "ready: 1 nodes")
+        self.assertIn(b"redis_mode:cluster", self.ask(1, "INFO", "server"))
 
     def test_a_start_without_a_majority_says_whom_it_waits_for(self):
         script = self.start(3)

@@ -2,7 +2,7 @@
 //
 // A node that runs alone holds every copy there is, so all levels mean the same; they are kept
 // and shown all the same, because clients set them.
-// Source: docs/consistency.md, "Levels".
+// Source: docs/guarantees.md, "Levels".
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // WriteRank: which pipelined writes keep their order across the partitions of a cluster.
 //
 // Programs store data first, and then announce it or release a lock. So a write takes effect only
-// after its connection's earlier writes of a lower rank. docs/sharding.md, "Order in a
-// pipeline".
+// after its connection's earlier writes of a lower rank. docs/internals/requests.md,
+// "Relaxed order".
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // PlanRecorder: the Driver's part in the statistics, the command logs and MONITOR.
 //
 // A command is recorded once. A node that runs all of it records it, as a standalone node does.
-// The client's node records the others, here. docs/monitoring.md, "Monitor and slow log".
+// The client's node records the others, here. See docs/internals/observability.md.
 #pragma once
 
 #include <cstddef>

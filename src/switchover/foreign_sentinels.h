@@ -5,7 +5,7 @@
 // that answers PING. So a node either obeys at once, or refuses and fails that Sentinel's PINGs.
 //
 // The MULTI opens no transaction: a cluster can't change its map inside EXEC, and a full or stale
-// standby would refuse it. docs/replicaof.md, "Beside Redis Sentinel".
+// standby would refuse it. docs/internals/following.md, "Beside Redis Sentinel".
 #pragma once
 
 #include <cstdint>

@@ -46,7 +46,7 @@ TEST_CASE("cut tail: what is cut although good batches follow can be read from i
   REQUIRE(name);
   REQUIRE(parse_cut_name(*name) == CutFile{.begin = third, .number = 1});
 
-  // docs/durability.md tells people to do the same.
+  // docs/internals/storage.md tells people to do the same.
   REQUIRE(bench.disk().make_directory(kElsewhere));
   bench.disk().put(join(kElsewhere, segment_name(third)), content(bench, *name));
   std::string dump;

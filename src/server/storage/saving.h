@@ -16,7 +16,7 @@
 // A failure ends any phase. If it was for lack of space that can be freed, or if a split has
 // dropped the walk, the snapshot goes to `awaiting_room`, and from there to `starting` again.
 //
-// Source: docs/durability.md.
+// Source: docs/internals/storage.md.
 #pragma once
 
 #include <cstdint>

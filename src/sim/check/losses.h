@@ -43,7 +43,7 @@ class Losses final : public Checker {
     bool is_partial = false;
   };
 
-  // What a power cut may cost under everysec (docs/durability.md), and a little for timers.
+  // What a power cut may cost under everysec (docs/guarantees.md), and a little for timers.
   static constexpr uint64_t kEverysecUs = 2'000'000 + 20'000;
 
   Losses(World& world, const Options& options) : Checker(world), options_(options) {}
