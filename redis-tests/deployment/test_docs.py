@@ -116,7 +116,7 @@ class CommandsTest(unittest.TestCase):
         replies = "".join(re.findall(r"^[^+].*\n", output, re.MULTILINE))  # without the trace
         self.assertRegex(replies, r"(?ms)^([1-9]\d*) orders acknowledged, \1 stored$.*"
                                   r"^restored 4 keys\n\1$.*^hello from 1$.*^node4 ")
-        self.assertNotRegex(replies, r"(?m)^(ERR|UNAVAILABLE|UNCERTAIN|NOPRIMARY) (?!.*split)")
+        self.assertNotRegex(replies, r"(?m)^(ERR|UNAVAILABLE|UNCERTAIN|NOPRIMARY) ")
 
     def test_the_config_file_for_three_machines_forms_a_cluster(self):
         _, config = blocks_of(os.path.join(harness.ROOT, "docs/cluster.md"), "text")[0]

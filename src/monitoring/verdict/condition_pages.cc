@@ -16,8 +16,8 @@ constexpr std::string_view kConditionsPageHead = R"(# Conditions
 
 <!-- Made by `quoris docs conditions`; change src/base/conditions/table.cc instead. -->
 
-Look up here what [`quoris status`](troubleshooting.md#quick-check), the console or an alert reports.
-A cluster with only notices is healthy. *Unready* means that the node fails its
+Look up here what [`quoris status`](troubleshooting.md#quick-check), the console or an alert
+reports. A cluster with only notices is healthy. *Unready* means that the node fails its
 [readiness check](troubleshooting.md#readiness).
 
 | Condition | Severity | Cause | Remedy |
