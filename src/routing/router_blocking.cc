@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
@@ -13,6 +14,14 @@
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
+namespace {
+
+// The socket is asked too, because a session that waits for its requests may not be read.
+bool has_gone(const Session& session) {
+  return session.drops_output() || session.left_at_ms != 0 || session.stream().has_hung_up();
+}
+
+}  // namespace
 
 Route Router::run_blocking(const Choice& choice, const Call& call, resp::ReplyWriter& reply) {
   Session& session = call.session;
@@ -43,7 +52,11 @@ void Router::run_lost_pop(SessionId id, const member::Command& pop, ReplyCallbac
         }));
   };
   Session* const session = connections_.clients().find(id);
-  if (session == nullptr) return on_reply({});
+  // The failover has put the element back, and the pop's deadline would not protect it.
+  if (session == nullptr ||
+      (has_gone(*session) && !QUORIS_PLANTED("segments: a lost pop runs for nobody"))) {
+    return on_reply({});
+  }
   std::vector<std::string_view> words;
   RemoteRequestReader(pop.content).words(words);
   const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};

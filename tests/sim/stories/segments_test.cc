@@ -179,6 +179,24 @@ TEST_CASE("segments: a client that hangs up behind a lost pop runs nothing more"
   CHECK(other.info_field("blocked_clients") == 0);
 }
 
+TEST_CASE("segments: a lost pop takes no job for a client that has gone", "[sim][stories]") {
+  tell("segments: a lost pop runs for nobody", [] {
+    ScriptedCluster cluster;
+    Connection& worker = cluster.connect(kPrimaryX);
+    Connection& other = cluster.connect();
+    other.expect("RPUSH x job", "1");
+    const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    worker.send("BLPOP x 0");
+    worker.hang_up();
+    cluster.run();
+    cluster.set_primary("x", kReplica1);
+    cluster.release(change);
+    cluster.run(100);
+    CHECK(cluster.connect(kPrimaryX).info_field("open_requests") == 0);
+    return other.ask("LPOP x") == "job";
+  });
+}
+
 TEST_CASE("segments: blocking commands that find data share one request", "[sim][stories]") {
   ScriptedCluster cluster({.is_unsplit = true});
   Connection& client = cluster.connect(kSequencer);
