@@ -274,6 +274,9 @@ TEST_CASE("session: a blocked client is read on while memory is spare", "[server
   fails_with("server: a blocked client's input is left unread");
   TestNode node;
   TestClient worker = node.connect();
+  const bool is_paused = GENERATE(false, true);
+  CAPTURE(is_paused);
+  if (is_paused) REQUIRE(worker.ask({"CLIENT", "PAUSE", "3000", "WRITE"}) == "+OK\r\n");
   worker.ask({"BLPOP", "jobs", "0"});
   CHECK(fill_share(node, worker).empty());
 }

@@ -58,7 +58,10 @@ bool Session::has_backlog() const {
   if ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop()) return true;
   // TCP delivers a hang-up only behind all input, and until then a pop may take an element for a
   // client that has gone. So spare memory goes to reading on.
-  if (is_blocked() && !QUORIS_PLANTED("server: a blocked client's input is left unread")) {
+  const bool may_pop =
+      is_blocked() || (postponed_ && !connections_.client_pause().is_brief() &&
+                       last_command != nullptr && last_command->has(command::blocking));
+  if (may_pop && !QUORIS_PLANTED("server: a blocked client's input is left unread")) {
     const MemoryBudget& budget = connections_.storage_.budget();
     if (reader_.buffered() < runtime().values().client_query_buffer_limit / 4 &&
         budget.available() > budget.working_memory() / 2 + 4 * reader_.memory()) {
