@@ -274,6 +274,10 @@ bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
                                   note_lost(lost, side_of(keyspace.find(key), removed));
                                 }));
   outbox_.end();
+  // The hint may have replaced a stream whose consumers are blocked.
+  member::TransactionRunner* const runner = context_.parts().executor.transactions();
+  if (was_there && runner != nullptr && !QUORIS_PLANTED("waits: a hint wakes nobody"))
+    runner->on_applied(std::span(mutations_).first(1));
   return was_there;
 }
 

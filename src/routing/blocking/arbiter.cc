@@ -249,7 +249,10 @@ bool PermitArbiter::awaits_offer(DbIndex database, std::string_view key, NodeNum
         entry != entries.end() && !entry->is_skipped() && front && entries[*front].node != node;
   };
   queues_.for_each_of_key({database, std::string(key)}, check);
-  return awaits && count == 1;
+  if (!awaits || count != 1) return false;
+  // XREAD has no queue, so the node may also await a stream under the name of a list or sorted set.
+  const WaitKeyView stream{runtime_.database_of(key, database), key, store::Type::stream};
+  return !exec_.waiting().is_filled(stream) || QUORIS_PLANTED("waits: a reader awaits an offer");
 }
 
 void PermitArbiter::send_offers() {

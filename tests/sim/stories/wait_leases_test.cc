@@ -111,5 +111,31 @@ TEST_CASE("wait leases: a flush ends the wait of a consumer", "[sim][stories]") 
   });
 }
 
+TEST_CASE("wait leases: a hint that replaces a stream ends the wait of a consumer",
+          "[sim][stories]") {
+  tell("waits: a hint wakes nobody", [] {
+    ScriptedCluster cluster({.needs_hints = true});
+    Connection& admin = cluster.connect();
+    admin.expect("XGROUP CREATE x g $ MKSTREAM", "OK");
+    Connection& consumer = idle_client(cluster, "XREADGROUP GROUP g c BLOCK 0 STREAMS x >");
+    admin.expect("CONSISTENCY ANY SET x text", "OK");
+    cluster.run(kCheckMs);
+    return consumer.unparsed().starts_with("-WRONGTYPE");
+  });
+}
+
+TEST_CASE("wait leases: a reader wakes although pops of its node await the same key",
+          "[sim][stories]") {
+  tell("waits: a reader awaits an offer", [] {
+    ScriptedCluster cluster;
+    cluster.connect(kReplica1).send("BLPOP x 0");
+    cluster.connect().send("BLPOP x 0");
+    Connection& reader = idle_client(cluster, "XREAD BLOCK 0 STREAMS x 0");
+    cluster.connect(kPrimaryX).expect("XADD x 1-1 field job", "1-1");
+    cluster.run(kCheckMs);
+    return reader.has_reply();
+  });
+}
+
 }  // namespace
 }  // namespace quoris::sim::stories::wait_leases_test
