@@ -1,4 +1,4 @@
-"""What the console reads from STATUS: the names of followers, and each node's disk use."""
+"""What the console reads from STATUS: followers, each node's disk use, and the key counts."""
 
 import json
 import unittest
@@ -40,6 +40,22 @@ class StatusReports(ToolTest, FollowingTest):
         self.wait_for_event(nodes[2], f'The follower "west" at 127.0.0.1:{standby.port} connected.')
         follow(nodes[0], self.target)
         self.assertEqual(set(follower_names(self.target)), {"east"})
+
+    def test_every_node_has_the_key_counts_and_the_age_of_a_remote_backup(self):
+        nodes = self.site()
+        call(nodes[0], "MSET", "a", 1, "b", 2)
+        call(nodes[0], "MOVE", "b", 3)
+        backup = self.raw_follower(nodes[1])
+        backup.psync()
+        backup.send("REPLCONF", "ACK", 0, "backup-held", 0, "remote-lag", 42)
+        counts = {"complete": True,
+                  "databases": [{"number": 0, "keys": 1}, {"number": 3, "keys": 1}]}
+        for node in nodes:
+            wait_until(lambda node=node: json.loads(call(node, "STATUS", "KEYS")) == counts,
+                       "the counts", PATIENCE_S)
+            wait_until(lambda node=node: [42] == [
+                each["remote_lag_s"] for each in json.loads(call(node, "STATUS"))["followers"]],
+                "the age", PATIENCE_S)
 
     def test_a_name_is_optional_and_may_be_any_bytes(self):
         for words in (), ("name", b'a"\r\n\xff'), ("name", "n" * 1000):

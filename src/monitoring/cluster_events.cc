@@ -63,6 +63,7 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
     members[member.number] = {.name = member.name,
                               .state = view.statuses[i].state,
                               .boot = member.boot,
+                              .changed = member.changed,
                               .role = event_of_role(map, member),
                               .healing = event_of_healing(map, member)};
   }
@@ -133,12 +134,13 @@ void ClusterEvents::compare_members(const SeenMembers& members, int64_t now_ms,
   }
 }
 
-// A change of primary is a failover unless the old primary is still in service.
+// A change of primary is a failover unless the old primary has stayed in service. A node that was
+// cut off skips versions of the map, so a member may have been down between two views of it.
 void ClusterEvents::compare_primaries(const topology::ClusterMap& map, const SeenMembers& members,
                                       int64_t now_ms, EventLog& log) const {
-  const auto is_in_service = [](const SeenMember& member, BootNumber boot) {
-    return member.boot == boot && (member.state == member::DisplayState::alive ||
-                                   member.state == member::DisplayState::leaving);
+  const auto has_stayed = [](const SeenMember& before, const SeenMember& now) {
+    return now.state == member::DisplayState::leaving ||
+           (now.state == member::DisplayState::alive && now.changed == before.changed);
   };
   std::map<std::pair<NodeNumber, EventKind>, uint64_t> counts;
   for (size_t i = 0; i < std::min(partitions_.size(), map.partitions.size()); ++i) {
@@ -146,7 +148,7 @@ void ClusterEvents::compare_primaries(const topology::ClusterMap& map, const See
     if (old.node == map.partitions[i].primary.node || !members_.contains(old.node)) continue;
     // A node that has left by now is judged by its last state.
     const SeenMember& member = (members.contains(old.node) ? members : members_).at(old.node);
-    const bool is_planned = is_in_service(member, old.boot);
+    const bool is_planned = member.boot == old.boot && has_stayed(members_.at(old.node), member);
     ++counts[{old.node, is_planned ? EventKind::handover : EventKind::failover}];
   }
   for (const auto& [what, count] : counts) {

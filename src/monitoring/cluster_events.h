@@ -47,6 +47,7 @@ class ClusterEvents {
     std::string name;
     member::DisplayState state = member::DisplayState::alive;
     BootNumber boot{0};
+    LogIndex changed{0};                 // the version of the map that last changed the member
     std::optional<EventKind> role{};     // the event that leads to its role; none if sharded
     std::optional<EventKind> healing{};  // the same for its stage of healing
   };

@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/json_writer.h"
 #include "cluster/member/member.h"
+#include "monitoring/cluster_reports.h"
+#include "monitoring/parts.h"
 #include "routing/shared_data.h"
+#include "view/members.h"
 #include "view/node_view.h"
 
 namespace quoris::server {
@@ -24,6 +28,25 @@ struct KeyspaceAnswer {
 
   static constexpr FieldList<&KeyspaceAnswer::node, &KeyspaceAnswer::partitions> kFields{};
 };
+
+void write_key_counts(resp::ReplyWriter& reply, const std::vector<ShownDatabase>& databases,
+                      bool is_complete) {
+  std::string text;
+  JsonWriter out(text);
+  out.begin_object();
+  out.boolean("complete", is_complete);
+  out.name("databases");
+  out.begin_array();
+  for (const ShownDatabase& database : databases) {
+    out.begin_object();
+    out.number("number", database.number);
+    out.number("keys", database.totals.keys);
+    out.end_object();
+  }
+  out.end_array();
+  out.end_object();
+  reply.verbatim("txt", text);
+}
 
 }  // namespace
 
@@ -93,6 +116,26 @@ std::vector<ShownDatabase> ClusterKeyspace::databases() const {
     all.insert(all.end(), counts.begin(), counts.end());
   }
   return sum_by_database(all, node_.runtime.now_ms());
+}
+
+bool ClusterKeyspace::is_complete() const {
+  return just_reported_.size() == node_.runtime.partitions();
+}
+
+void reply_with_key_counts(ContextOf<MonitoringParts> context) {
+  MonitoringParts& node = context.node();
+  if (node.shared_data == nullptr) {
+    const bool has_all_keys = node.runtime.cluster() == nullptr && !node.storage.is_loading();
+    return write_key_counts(context.reply(), shown_databases(node), has_all_keys);
+  }
+  ClusterKeyspace& keyspace = node.reports->keyspace;
+  if (!may_await_members(context))
+    return write_key_counts(context.reply(), keyspace.databases(), false);
+  keyspace.refresh([&keyspace, later = LaterReply::holding(context)] {
+    later.write([&keyspace](resp::ReplyWriter& reply) {
+      write_key_counts(reply, keyspace.databases(), keyspace.is_complete());
+    });
+  });
 }
 
 }  // namespace quoris::server

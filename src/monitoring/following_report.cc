@@ -125,6 +125,8 @@ void write_following_status(MonitoringParts& node, JsonWriter& out) {
     out.number("silent_s", follower.silent_s);
     out.name("lag_bytes");
     follower.is_online() ? out.number(follower_lag_bytes(node, follower)) : out.null();
+    out.name("remote_lag_s");
+    follower.remote_lag_s ? out.number(*follower.remote_lag_s) : out.null();
     out.end_object();
   }
   out.end_array();

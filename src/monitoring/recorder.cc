@@ -29,20 +29,14 @@ float sampled_ratio(uint64_t dividend, uint64_t divisor) {
   return static_cast<float>(dividend) / static_cast<float>(divisor);
 }
 
-// Requests per second on the other nodes that are up, as gossip last reported them.
-float remote_ops_per_s(const member::Member& cluster) {
-  if (!cluster.is_member()) return kUnknownSample;
-  const member::ClusterView view = cluster.view();
+// A cluster counts these on the client's node, and `commands_processed` where a command runs.
+uint64_t client_reads_and_writes(const LevelCounts& counts) {
   uint64_t sum = 0;
-  for (size_t i = 0; i < view.statuses.size(); ++i) {
-    const NodeNumber number = view.map().members[i].number;
-    const member::DisplayState state = view.statuses[i].state;
-    const bool is_silent =
-        state == member::DisplayState::down || state == member::DisplayState::suspect;
-    if (number == view.self || is_silent) continue;
-    sum += cluster.details(number).load.value_or(member::NodeLoad()).ops_per_s;
+  for (const auto* const levels : {&counts.reads, &counts.writes}) {
+    for (const LevelCounts::Ends& ends : *levels)
+      sum += ends.answered + ends.refused + ends.uncertain;
   }
-  return static_cast<float>(sum);
+  return sum;
 }
 
 FollowingView following_view(MonitoringParts& node) {
@@ -90,7 +84,16 @@ void Recorder::tick(uint64_t now_ns) {
 void Recorder::observe_cluster() {
   // Before its first lease a node replays old map changes, which are not events of the present.
   if (!cluster_events_.has_baseline() && !hears_majority(node_)) return;
-  cluster_events_.observe(node_.runtime.cluster()->view(), node_.runtime.now_ms(), log_);
+  const member::ClusterView view = node_.runtime.cluster()->view();
+  const bool was_cut_off = is_map_outdated_ || is_cut_off_;
+  const bool is_late = was_cut_off && view.map().version != cluster_events_.map_version();
+  EventLog found;
+  cluster_events_.observe(view, node_.runtime.now_ms(), found);
+  for (NodeEvent event : found.events()) {
+    event.is_late = is_late;
+    log_.add(std::move(event));
+  }
+  is_map_outdated_ = was_cut_off && !hears_majority(node_);
 }
 
 void Recorder::observe_replication() {
@@ -123,9 +126,15 @@ void Recorder::add_own_event(EventKind kind, uint64_t count) {
 }
 
 Recorder::Totals Recorder::read_totals() const {
+  const persistence::AppendLog* const log = node_.storage.durability().log();
+  const persistence::LogFigures figures =
+      log == nullptr ? persistence::LogFigures() : log->figures();
   return {.at_ns = now_ns_,
           .commands = client_requests(node_),
+          .client_commands = client_reads_and_writes(node_.runtime.stats().levels),
           .errors = node_.runtime.stats().errors,
+          .fsyncs = figures.syncs,
+          .fsync_us = figures.total_sync_us,
           .latency = client_latency(node_)};
 }
 
@@ -134,22 +143,27 @@ void Recorder::take_sample() {
   const Totals before = totals_.value_or(now);
   totals_ = now;
   const float seconds = sampled_ratio(now.at_ns - before.at_ns, kNsPerSecond);
-  const float ops = static_cast<float>(counter_growth(before.commands, now.commands)) / seconds;
+  const auto growth = [&](uint64_t Totals::*counter) {
+    return static_cast<float>(counter_growth(before.*counter, now.*counter));
+  };
   const Histogram latency = now.latency.since(before.latency);
   const auto percentile_us = [&latency](double share) {
     return latency.count() == 0 ? kUnknownSample
                                 : sampled_ratio(latency.percentile(share), kNsPerUs);
   };
-  const member::Member* const cluster = node_.runtime.cluster();
+  const bool is_standalone = node_.runtime.cluster() == nullptr;
+  const float fsyncs = growth(&Totals::fsyncs);
   samples_[samples_taken_++ % kSamplesMax] = {
       .at_ns = now.at_ns,
-      .ops_per_s = ops,
-      .cluster_ops_per_s = cluster == nullptr ? kUnknownSample : ops + remote_ops_per_s(*cluster),
-      .errors_per_s = static_cast<float>(counter_growth(before.errors, now.errors)) / seconds,
+      .ops_per_s = growth(&Totals::commands) / seconds,
+      .client_ops_per_s =
+          is_standalone ? kUnknownSample : growth(&Totals::client_commands) / seconds,
+      .errors_per_s = growth(&Totals::errors) / seconds,
       .p50_us = percentile_us(50),
       .p99_us = percentile_us(99),
       .memory = static_cast<float>(node_.storage.counted_memory()),
-      .lag_ms = lag_us_max_ ? sampled_ratio(*lag_us_max_, kUsPerMs) : kUnknownSample};
+      .lag_ms = lag_us_max_ ? sampled_ratio(*lag_us_max_, kUsPerMs) : kUnknownSample,
+      .fsync_us = fsyncs > 0 ? growth(&Totals::fsync_us) / fsyncs : kUnknownSample};
   lag_us_max_.reset();
 }
 
@@ -181,12 +195,13 @@ std::string Recorder::text() const {
     return node_.runtime.now_ms() - static_cast<int64_t>((now_ns_ - sample.at_ns) / kNsPerMs);
   });
   write_field("ops_per_s", &Sample::ops_per_s);
-  write_field("cluster_ops_per_s", &Sample::cluster_ops_per_s);
+  write_field("client_ops_per_s", &Sample::client_ops_per_s);
   write_field("errors_per_s", &Sample::errors_per_s);
   write_field("p50_us", &Sample::p50_us);
   write_field("p99_us", &Sample::p99_us);
   write_field("memory", &Sample::memory);
   write_field("lag_ms", &Sample::lag_ms);
+  write_field("fsync_us", &Sample::fsync_us);
   out.end_object();
   out.name("events");
   log_.write(out);

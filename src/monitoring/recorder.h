@@ -41,19 +41,23 @@ class Recorder {
   struct Sample {
     uint64_t at_ns = 0;  // monotonic, so that samples stay in order when the time is set
     float ops_per_s = 0;
-    float cluster_ops_per_s = 0;
+    float client_ops_per_s = 0;  // reads and writes of this node's clients, wherever they ran
     float errors_per_s = 0;
     float p50_us = 0;
     float p99_us = 0;
-    float memory = 0;  // at the end
-    float lag_ms = 0;  // the maximum
+    float memory = 0;    // at the end
+    float lag_ms = 0;    // the maximum
+    float fsync_us = 0;  // the mean over the append-only log's fsyncs
   };
 
   // The node's counters when the present interval began.
   struct Totals {
     uint64_t at_ns = 0;
     uint64_t commands = 0;
+    uint64_t client_commands = 0;
     uint64_t errors = 0;
+    uint64_t fsyncs = 0;
+    uint64_t fsync_us = 0;
     Histogram latency;
   };
 
@@ -76,6 +80,7 @@ class Recorder {
   ClusterEvents cluster_events_;
   member::ReplicationStatus replication_;  // as last seen
   bool is_cut_off_ = false;
+  bool is_map_outdated_ = false;  // from a network partition until the next lease
   bool has_log_failed_ = false;
 };
 

@@ -264,7 +264,11 @@ void write_log(MonitoringParts& node, JsonWriter& out) {
   out.begin_object();
   out.boolean("appendonly", node.runtime.values().appendonly);
   out.text("fsync", format_setting(*find_setting("appendfsync"), node.runtime.values()));
-  out.boolean("last_write_ok", log == nullptr || !log->figures().failed);
+  const persistence::LogFigures figures =
+      log == nullptr ? persistence::LogFigures() : log->figures();
+  out.number("fsyncs", figures.syncs);
+  out.number("fsync_total_us", figures.total_sync_us);
+  out.boolean("last_write_ok", !figures.failed);
   out.boolean("last_snapshot_ok", durability.saving().figures().last_was_good);
   out.end_object();
 }
@@ -339,6 +343,8 @@ std::string status_text(MonitoringParts& node, Session* requester) {
   out.begin_object();
   out.text("version", kQuorisVersion);
   out.text("node", shown_name(node));
+  const access::User* const user = requester == nullptr ? nullptr : requester->user;
+  optional_text(out, "user", user == nullptr ? std::string_view() : user->name());
   out.number("time_ms", node.runtime.now_ms());
   out.number("uptime_s", node.runtime.now_us() / 1'000'000 - node.runtime.started_at_s());
   write_verdict_status(node, out);

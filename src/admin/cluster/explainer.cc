@@ -58,7 +58,7 @@ ReplicaReport Explainer::report_on(DbIndex database, std::string_view key) {
   const member::LocalReplica replica = replication_.replica(replication_.partition_of(db));
   return {.node = node_.runtime.cluster()->number(),
           .epoch = replica.entry.epoch,
-          .is_serving = replica.is_led,
+          .is_serving = replica.is_led && !replication_.is_cut_off(),
           .is_in_sync = replica.is_in_sync,
           .position = replica.position,
           .version = raw(version_now(node_.exec, db, node_.storage.store().db(db).hashed(key)))};

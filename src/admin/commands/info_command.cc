@@ -45,6 +45,8 @@ void handle_status(NodeContext& context) {
   }
   if (context.count() == 2 && command::is(context.argument(1), "DISKS"))
     return reply_with_disks(context);
+  if (context.count() == 2 && command::is(context.argument(1), "KEYS"))
+    return reply_with_key_counts(context);
   if (context.count() > 2 || !command::is(context.argument(1), "HISTORY")) {
     return context.reply().error(command::errors::kSyntax);
   }

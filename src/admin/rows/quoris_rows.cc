@@ -162,8 +162,8 @@ constexpr auto kHotKeysArguments = std::to_array<Argument>({
     optional_word("full", "FULL"),
 });
 
-constexpr auto kStatusReports =
-    std::to_array<Argument>({word("history", "HISTORY"), word("disks", "DISKS")});
+constexpr auto kStatusReports = std::to_array<Argument>(
+    {word("history", "HISTORY"), word("disks", "DISKS"), word("keys", "KEYS")});
 constexpr auto kStatusArguments = std::to_array<Argument>({
     {.name = "report",
      .type = ArgumentType::oneof,
@@ -365,7 +365,8 @@ constexpr auto kQuorisRows = std::to_array<CommandSpec>({
      .group = CommandGroup::server,
      .since = "0.1.0",
      .complexity = "O(N), N being the partitions",
-     .summary = "Shows the state of this node and its cluster, its history, or disk use, as JSON.",
+     .summary =
+         "Shows the node's and the cluster's state, history, disk use or key counts as JSON.",
      .arguments = kStatusArguments,
      .node_handler = &handle_status},
     {.name = "WAITCONVERGED",

@@ -75,9 +75,21 @@ void add_members(MonitoringParts& node, const ClusterView& view, const PlanStatu
   }
 }
 
+// An empty result stands for the condition's general cause.
+std::string unavailability_cause(const ClusterView& view, const ClusterStats& stats) {
+  if (view.leader == topology::kNoNode) return "there is no leader";
+  const size_t partitions = view.map().partitions.size();
+  const size_t affected = topology::kSlots - stats.slots_assigned + stats.slots_down;
+  if (affected == 0) return {};
+  if (affected == topology::kSlots) return "all keys lack a primary or a majority of replicas";
+  return fmt::format("the keys in {} of {} partitions lack a primary or a majority of replicas",
+                     affected * partitions / topology::kSlots, partitions);
+}
+
 void add_availability(const ClusterView& view, const PlanStatus& shown, Verdict& verdict) {
-  if (!cluster_stats(view).is_ok && !verdict.has(Condition::forming))
-    verdict.add(Condition::keys_unavailable);
+  if (const ClusterStats stats = cluster_stats(view);
+      !stats.is_ok && !verdict.has(Condition::forming))
+    verdict.add(Condition::keys_unavailable, unavailability_cause(view, stats));
   for (size_t i = 0; i < shown.details.size(); ++i) {
     if (!is_in_service(view.statuses[i]) || !shown.details[i].has_damaged_replicas) continue;
     verdict.add(Condition::keys_unavailable,

@@ -107,6 +107,7 @@ void EventLog::write(JsonWriter& out) const {
     out.text("severity", row.severity);
     if (!event.node.empty()) out.text("node", event.node);
     if (event.count > 0) out.number("count", event.count);
+    if (event.is_late) out.boolean("late", true);
     out.text("text", describe(event));
     out.end_object();
   }

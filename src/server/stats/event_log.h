@@ -61,6 +61,8 @@ struct NodeEvent {
   std::string node{};   // the node or address it is about; empty: the whole cluster
   uint64_t count = 0;   // partitions, replicas, keys or writes; 0: the kind counts nothing
   int64_t last_ms = 0;  // when the count last grew; set by EventLog
+  // This node was cut off, and learned of the event on reconnecting. It happened before `time_ms`.
+  bool is_late = false;
 };
 
 class EventLog {

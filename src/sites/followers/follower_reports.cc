@@ -47,6 +47,9 @@ void FollowerReports::publish(std::vector<FollowerStatus> own) {
   for (const FollowerStatus& follower : sent_.followers) {
     report.text += encode_fields(follower.name);
   }
+  for (const FollowerStatus& follower : sent_.followers) {
+    report.text += encode_fields(follower.remote_lag_s);
+  }
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number != cluster.number()) replication->notify(peer.number, report);
   }
@@ -59,6 +62,9 @@ void FollowerReports::receive(std::string_view report) {
   if (!reader.get(node) || !reader.get(followers)) return;
   for (FollowerStatus& follower : followers) {
     if (!reader.get(follower.name)) break;
+  }
+  for (FollowerStatus& follower : followers) {
+    if (!reader.get(follower.remote_lag_s)) break;
   }
   received_[node] = {.followers = std::move(followers),
                      .time_ns = runtime_.env().clock.monotonic_ns()};

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,8 @@ struct FollowerStatus {
   NodeNumber node{0};  // serves the follower
   // A standby's name or a backup's directory, as arbitrary bytes. Only Quoris declares one.
   std::string name = {};
+  // The age of the newest state in a backup's remote, as of its last acknowledgement.
+  std::optional<uint64_t> remote_lag_s = std::nullopt;
 
   [[nodiscard]] bool is_online() const { return state == State::online; }
 
@@ -36,7 +39,7 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
-  // The names follow at the end of a report.
+  // The names and then the remote lags follow at the end of a report, which older releases skip.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
                              &FollowerStatus::node>

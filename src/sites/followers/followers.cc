@@ -72,7 +72,10 @@ void Followers::tick() {
 std::vector<FollowerStatus> Followers::own() const {
   std::vector<FollowerStatus> statuses;
   for (const auto& [id, follower] : followers_) {
-    if (!follower.is_closing()) statuses.push_back(follower.status());
+    if (follower.is_closing()) continue;
+    statuses.push_back(follower.status());
+    if (const auto report = backup_reports_.find(id); report != backup_reports_.end())
+      statuses.back().remote_lag_s = report->second.remote_lag_s;
   }
   return statuses;
 }

@@ -134,6 +134,19 @@ TEST_CASE("events: a failover is told from a planned handover", "[history]") {
   CHECK(cluster.after_ms(1).empty());
 }
 
+TEST_CASE("events: a primary that failed and returned between two views had a failover",
+          "[history]") {
+  ObservedCluster cluster;
+  cluster.map.members[0].changed = cluster.map.version;
+  cluster.map.partitions[0].primary.node = NodeNumber{2};
+  CHECK(cluster.after_ms(1) == Sentences{"Failover: 1 partition of a got a new primary."});
+  cluster.map.members[0].changed = cluster.map.version;
+  cluster.view.statuses[0].state = member::DisplayState::leaving;
+  cluster.map.partitions[1].primary.node = NodeNumber{2};
+  CHECK(cluster.after_ms(1) ==
+        Sentences{"a is leaving the cluster.", "Planned handover of 1 partition from a."});
+}
+
 TEST_CASE("events: roles change as a cluster with one partition heals", "[history]") {
   ObservedCluster cluster;
   cluster.map.partitions.resize(1);
