@@ -1,5 +1,7 @@
-"""The dashboard in a real browser: over made-up clusters, and over three nodes."""
+"""The dashboard in a real browser: over made-up clusters, and over one node."""
 
+import contextlib
+import http.client
 import itertools
 import json
 import math
@@ -9,16 +11,13 @@ import sys
 import threading
 import unittest
 
-from support.browser import Browser, find_browser
-from support.cluster import DOWN_S, SHARDED, Cluster, steady_port
-from support.harness import ROOT, quoris_is_oracle, start_quoris, wait_until
+from support.cluster import steady_port
+from support.fixtures.console import HEARD_S, MARKUP, BrowserTest
+from support.harness import ROOT, start_quoris, wait_until
 
 sys.path.insert(0, os.path.join(ROOT, "tests/http/page"))
 
 from mock import HISTORIES, Mock, serve  # noqa: E402
-
-HEARD_S = 20.0  # until a page is there and shows something new, on a busy machine
-MARKUP = "<img src=x onerror=\"document.title='harmed'\">"
 
 # The first line, by made-up cluster: what somebody reads who has ten seconds.
 FIRST_LINES = {
@@ -43,43 +42,6 @@ FIRST_LINES = {
 }
 
 
-def setUpModule():
-    if quoris_is_oracle():
-        raise unittest.SkipTest("Redis has no dashboard")
-    if not find_browser():
-        raise unittest.SkipTest("no chromium on the PATH (Debian's package chromium)")
-
-
-class BrowserTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.browser = Browser(find_browser())
-        cls.addClassCleanup(cls.browser.close)
-
-    def wait_for(self, page, selector, text, within_s=HEARD_S):
-        try:
-            wait_until(lambda: text in page.text(selector), text, within_s)
-        except AssertionError as error:
-            raise AssertionError(f"{error}; {selector} shows {page.text(selector)!r}, "
-                                 f"the console {page.complaints()}") from None
-
-    def find(self, page, key):
-        page.run(f"document.querySelector('#key').value = {json.dumps(key)}")
-        page.run("document.querySelector('#search button').click()")
-
-    def submit(self, page, form, **fields):
-        """Fills in the fields with the ids FORM-NAME, and submits the form."""
-        for name, value in fields.items():
-            page.run(f"$('{form}-{name}').value = {json.dumps(value)}")
-        page.run(f"$('{form}-form').requestSubmit()")
-
-    def enter(self, page, line, **fields):
-        """What the command line answers."""
-        self.submit(page, "cli", line=line, **fields)
-        page.run("terminal.last")
-        return page.text("#cli-entries li:last-child pre")
-
-
 class MadeUp(BrowserTest):
     @classmethod
     def setUpClass(cls):
@@ -100,6 +62,7 @@ class MadeUp(BrowserTest):
         self.assertIn("The follower 10.0.0.9 has been silent for 30 s.", page.text("#findings"))
         self.assertRegex(page.text("#topology"),
                          r"(?s)link up, 42 s behind.*10.0.0.9\s*3 MB behind, silent.*full sync")
+        self.assertIn("silent for 30 s, remote backup 3 min old", page.text("#topology"))
         self.assertIn("Standby of 10.1.0.1:6379", page.text("#standby"))
         self.assertIn("Standby: ", page.run("document.title"))
         self.assertEqual(page.complaints(), [])
@@ -112,7 +75,8 @@ class MadeUp(BrowserTest):
             "Replicas", "node2", "10.0.0.2:7001", "in sync",
             "node3", "10.0.0.3:7001", "412 changes behind (1.4 s)",
             "Spares", "node4", "10.0.0.4:7001", "holds no data", "Standbys and backups",
-            "Backup", "10.0.0.9", "2 kB behind", "Standby west", "10.1.0.1:6379", "in sync"])
+            "Backup", "10.0.0.9", "2 kB behind, remote backup 40 s old",
+            "Standby west", "10.1.0.1:6379", "in sync"])
         renamed = page.run(f"known.status.followers[1].name = {json.dumps(MARKUP)};"
                            "hear(known.status); $('group-followers').innerText")
         self.assertIn(f"Backup {MARKUP}", renamed)
@@ -148,11 +112,13 @@ class MadeUp(BrowserTest):
         self.wait_for(page, "#chart-latency", "p99 340 µs")
         self.assertRegex(page.text("#event-rows"), r":\d\d:\d\d\s+node3 is up[^$]*node3 is down")
         points = "[...recorded.graphs.values()].map((graph) => graph.numRows())"
-        self.assertEqual(page.run(points), [720] * 5)
+        self.assertEqual(page.run(points), [720] * 6)
         page.run("$('history-span').value = 300")
         page.run("$('history-span').dispatchEvent(new Event('change'))")
-        self.assertEqual(page.run(points), [61] * 5)
-        self.assertIn("Keys: 1.2 M", page.text("#totals"))
+        self.assertEqual(page.run(points), [61] * 6)
+        self.assertIn("mean 850 µs", page.text("#chart-fsync"))
+        self.wait_for(page, "#totals", "Keys: 1.2 M")
+        self.wait_for(page, "#data-rows", "Fsync latency\n850 µs")
         self.assertEqual(page.complaints(), [])
 
     def test_it_says_which_failure_domains_may_be_lost(self):
@@ -203,7 +169,7 @@ class MadeUp(BrowserTest):
             self.assertIn(MARKUP, page.text(section))
         self.assertEqual(page.run("document.images.length"), 0)
         self.assertNotIn("harmed", page.run("document.title").replace("'harmed'", ""))
-        self.assertIn("line\\nfeed\\u{0}\\u{202e}abc", page.text("#hot"))
+        self.assertIn(r"line\nfeed\x00\xe2\x80\xaeabc", page.text("#hot"))
         self.assertIn("0.4 / s", page.text("#hot"))
         unfindable = "[...document.querySelectorAll('#hot button')].map(key => key.disabled)"
         self.assertEqual(page.run(unfindable), [False, False, True])
@@ -217,6 +183,8 @@ class MadeUp(BrowserTest):
         rows = page.text("#node-rows").split("node2")
         self.assertNotIn("–", rows[0])
         self.assertRegex(rows[1], r"SUSPECT\s+–\s+–\s+–")
+        self.assertIn("Replicas\nunknown", page.text("#data-rows"))
+        self.assertIn("Keys: –", page.text("#totals"))
         lost = "document.querySelectorAll('#ring .lost:not(text)').length"
         self.assertGreater(page.run(lost), 0)
 
@@ -243,9 +211,10 @@ class MadeUp(BrowserTest):
     def test_a_minority_of_replicas_is_not_called_newest(self):
         page = self.open("healthy")
         self.wait_for(page, "#headline", "All 3")
-        verdict = page.run("""ask('keys?explain=k').then(({result}) => {
+        verdict = page.run("""query(['EXPLAIN', 'k'], {}).then((result) => {
             result.replicas.slice(1).forEach((replica) => { replica.answered = 0; });
-            $('found-copies').hidden = false; showCopies(result); return verdictOn(result); })""")
+            $('found-copies').hidden = false; showCopies(result);
+            return verdictOn(result, ['0']); })""")
         self.assertIn("Too few replicas answered", verdict)
         self.assertRegex(page.text("#copy-rows"), r"primary\s+may be outdated")
 
@@ -269,6 +238,26 @@ class MadeUp(BrowserTest):
         wait_until(lambda: not page.text("#alarm"), "the alarm is over", HEARD_S)
         self.assertEqual(self.open("healthy").text("#fault"), "")
 
+    def test_the_target_of_a_fault_stays_chosen(self):
+        page = self.open("test_cluster")
+        self.wait_for(page, "#fault", "Cut the link")
+        without = ("(id => { showFaults({...known.status, nodes: known.status.nodes.filter("
+                   "(node) => node.id !== id)}); return [$('with').selectedOptions[0].text,"
+                   "$('fault-buttons').firstChild.disabled] })")
+        page.run("$('with').value = 3")
+        self.assertEqual(page.run(f"{without}('node2')"), ["node3", False])
+        self.assertEqual(page.run(f"{without}('node3')"), ["node3 (has left)", True])
+
+    def test_an_answer_that_is_not_renewed_expires(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#totals", "Keys: 1.2 M")
+        self.find(page, "old")
+        self.wait_for(page, "#found-age", "As of")
+        total, age = page.run("const now = Date.now; Date.now = () => now() + 180_000; showAges();"
+                              "[totalKeys(known.status), $('found-age').innerText]")
+        self.assertEqual(total, "–")
+        self.assertRegex(age, r"^As of \d\d:\d\d:\d\d, \d min ago$")
+
 
 class OneNode(BrowserTest):
     """The key browser and the command line."""
@@ -286,7 +275,9 @@ class OneNode(BrowserTest):
         self.client.call("FLUSHALL")
         page = self.browser.open(f"http://{host}:{self.port}/#{view}", width=390)
         self.addCleanup(page.close)
-        self.wait_for(page, *{"keys": ("#key-list", "No keys"), "cli": ("#terminal", "Run")}[view])
+        self.wait_for(page, *{"keys": ("#key-list", "No keys"), "cli": ("#terminal", "Run"),
+                              "ft": ("#indexes", "No indexes"),
+                              "overview": ("#find", "Find")}[view])
         return page
 
     def open_as_ann(self, *rules):
@@ -351,6 +342,58 @@ class OneNode(BrowserTest):
         self.submit(page, "query", text="@n:[5")
         self.wait_for(page, "#index-query .caption", "Syntax error")
         self.assertEqual(page.complaints(), [])
+
+    def test_a_result_shows_what_matched_and_opens_its_key(self):
+        page = self.open("ft")
+        self.client.call(*"FT.CREATE docs ON JSON SCHEMA $.text AS text TEXT $.n AS n NUMERIC"
+                         .split())
+        self.client.call("JSON.SET", "doc ", "$", json.dumps(
+            {"text": "hay " * 200 + "needle", "filler": "x" * 500, "n": 7}))
+        page.run("showView()")
+        self.wait_for(page, "#index-rows", "ready")
+        self.submit(page, "query", text="needle @n:[7 7]")
+        self.wait_for(page, "#hit-rows", "n: 7")
+        self.assertRegex(page.text("#hit-rows"), r"text: … [hay ]+needle")
+        page.run("document.querySelector('#hit-rows button').click()")
+        self.wait_for(page, "#value-tree", "filler")
+        self.assertEqual(page.text("#value-name"), r"doc\x20")
+        self.assertRegex(page.text("#value-facts"), "^json ")
+
+    def test_a_key_is_found_in_any_database_and_by_any_name(self):
+        page = self.open("overview")
+        with self.server.client(2) as client:
+            client.call("SELECT", 1)
+            client.pipeline([("SET", b"hot\xff ", "v")] * 2000)
+        page.run("hotKeys.due_ms = 0")
+        self.wait_for(page, "#hot-rows", r"hot\xff\x20")
+        page.run("[...document.querySelectorAll('#hot button')]"
+                 ".find((button) => button.textContent.startsWith('hot')).click()")
+        self.wait_for(page, "#found", r"hot\xff\x20: One replica has it.")
+        self.assertEqual(page.text("#found-place"), "Database 1.")
+        self.find(page, "none")
+        self.wait_for(page, "#found", "There is no such key in database 0 or 1.")
+        page.run("$('key-database').value = 2")
+        self.find(page, r"hot\xff\x20")
+        self.wait_for(page, "#found", "There is no such key in database 2.")
+
+    def test_a_turned_page_is_current_and_starts_at_its_top(self):
+        page = self.open("keys")
+        self.client.call("RPUSH", "list", *["old"] * 120)
+        self.client.call("SADD", "set", *range(120))
+        self.open_key(page, "list", "Elements 1–50 of 120")
+        self.client.call("LSET", "list", 50, "new")
+        scroller = "document.querySelector('#key-value .page')"
+        self.assertGreater(page.run(f"{scroller}.scrollTop = 1e6; {scroller}.scrollTop"), 0)
+        self.turn(page, "#key-value", "last", "Elements 51–100 of 120")
+        self.assertRegex(page.text("#value-rows"), r"^50\snew")
+        self.assertEqual(page.run(f"{scroller}.scrollTop"), 0)
+        self.client.call("LTRIM", "list", 0, 9)
+        self.turn(page, "#key-value", "last", "No more elements. The value has shrunk")
+        # One reply has brought all members of so small a set.
+        self.open_key(page, "set", "Members 1–50 of 120")
+        self.client.call("SPOP", "set", 110)
+        self.turn(page, "#key-value", "last", "51–100. The value has shrunk: its length is now 10")
+        self.turn(page, "#key-value", "first", "Members 1–10 of 10")
 
     def test_each_type_of_value_comes_in_pages(self):
         page = self.open("keys")
@@ -560,6 +603,41 @@ class OneNode(BrowserTest):
         self.wait_for(page, "#headline", "is up.")
         self.assertEqual(page.text("#live"), "live")
 
+    def test_a_refused_login_prompts_only_on_request(self):
+        page = self.open_as_ann("+@read", "+status")
+        self.wait_for(page, "#source", "logged in as ann")
+        page.ask("Fetch.enable", handleAuthRequests=True)
+
+        def prompts():
+            """Lets the requests pass, and cancels each prompt."""
+            page.run("0")
+            for event in self.browser.events:
+                method, request = event["method"], event["params"].get("requestId")
+                if not method.startswith("Fetch.") or event.get("is_answered"):
+                    continue
+                event["is_answered"] = True
+                with contextlib.suppress(AssertionError):  # the page has dropped the request
+                    if method == "Fetch.requestPaused":
+                        page.ask("Fetch.continueRequest", requestId=request)
+                    else:
+                        page.ask("Fetch.continueWithAuth", requestId=request,
+                                 authChallengeResponse={"response": "CancelAuth"})
+            return sum(event["method"] == "Fetch.authRequired" for event in self.browser.events)
+
+        self.client.call("ACL", "DELUSER", "ann")
+        wait_until(lambda: prompts() or page.text("#login"), "the refusal", HEARD_S)
+        self.assertEqual(prompts(), 0)
+        self.assertIn("no longer accepts this login", page.text("#headline"))
+
+        connection = http.client.HTTPConnection("127.0.0.1", self.port)
+        self.addCleanup(connection.close)
+        for accepted, start in (("text/html,*/*", b"<!doctype html>"), ("*/*", b'{"error"')):
+            connection.request("GET", "/", headers={"Accept": accepted})
+            response = connection.getresponse()
+            self.assertEqual(response.status, 401)
+            self.assertRegex(response.getheader("WWW-Authenticate"), "^Basic ")
+            self.assertEqual(response.read()[:len(start)], start)
+
     def test_both_have_the_rights_of_the_user(self):
         page = self.open_as_ann("+@read", "+incr")
         self.client.call("MSET", "ann:1", "mine", "bob:1", "hidden")
@@ -574,130 +652,6 @@ class OneNode(BrowserTest):
         replies = [self.enter(page, line) for line in ("MULTI", "INCR ann:n", "EXEC")]
         self.assertIn("NOPERM", replies[-1])
         self.assertEqual(self.client.call("EXISTS", "ann:1", "ann:n"), 1)
-
-
-class TwoSites(BrowserTest):
-    def open_site(self, name):
-        port = steady_port()
-        server = start_quoris("--node-id", name, "--http-port", str(port))
-        self.addCleanup(server.stop)
-        page = self.browser.open(f"http://127.0.0.1:{port}/")
-        self.addCleanup(page.close)
-        return server, page
-
-    def test_a_standby_attaches_and_is_promoted(self):
-        source, source_page = self.open_site("east")
-        standby, page = self.open_site("west")
-        with standby.client(2) as client:
-            client.call("REPLICAOF", "127.0.0.1", source.port)
-            self.wait_for(page, "#standby", f"Standby of 127.0.0.1:{source.port}")
-            for event in ("is now a standby of", "1 full sync from the source"):
-                self.wait_for(page, "#event-rows", event)
-            source_page.ask("Page.bringToFront")
-            self.wait_for(source_page, "#group-followers",
-                          f"Standby west\n127.0.0.1:{standby.port}")
-            for event in (f":{standby.port} connected", "1 full sync for followers"):
-                self.wait_for(source_page, "#event-rows", event)
-            client.call("REPLICAOF", "NO", "ONE")
-        self.wait_for(source_page, "#event-rows", f":{standby.port} disconnected")
-        page.ask("Page.bringToFront")
-        self.wait_for(page, "#event-rows", "is no longer a standby of")
-        self.assertEqual(page.text("#standby"), "")
-
-
-class ThreeNodes(BrowserTest):
-    def start(self, *arguments):
-        """Returns the cluster and its HTTP ports."""
-        cluster = Cluster(*arguments)
-        self.addCleanup(cluster.remove)
-        ports = [steady_port() for _ in range(3)]
-        for port in ports:
-            cluster.add("--http-port", str(port)).begin()
-        cluster.wait_agreed(3)
-        cluster.wait_settled()
-        return cluster, ports
-
-    def check_idle(self, cluster, node):
-        """A whole sample of the history, which has seen every kind of poll, counts no request."""
-        with node.client() as client:
-            def is_idle():
-                rates = json.loads(client.call("STATUS", "HISTORY"))["samples"]["cluster_ops_per_s"]
-                return rates[-1:] == [0]
-            cluster.wait(is_idle, "no traffic", HEARD_S, between_s=0.5)
-
-    def test_a_cluster_that_fails_over_and_then_splits(self):
-        cluster, ports = self.start("--auto-split", "no")
-        primary, node, _ = cluster.primary_first()
-        page = self.browser.open(f"http://127.0.0.1:{ports[cluster.nodes.index(node)]}/")
-        self.wait_for(page, "#group-primary", primary.name)
-        self.wait_for(page, "#group-replicas", f"{node.name}\n{node.address}\nin sync")
-        self.wait_for(page, "#disk", "B free")
-        wait_until(lambda: page.text("#node-rows").count("B free") == 3, "all disks", HEARD_S)
-        self.check_idle(cluster, node)
-        self.find(page, "foo")
-        self.wait_for(page, "#found-place", "The only partition, slot 12182.")
-        primary.kill()
-        self.wait_for(page, "#headline", f"{primary.name} is DOWN.")
-        self.wait_for(page, "#outlook", "All keys are available at QUORUM. One more failure")
-        self.assertIn(f"The cluster waits for {primary.name}, because", page.text("#outlook"))
-        self.assertNotRegex(page.text("#verdict"), "(?i)settled|rebalanc|no-failure")
-        self.wait_for(page, "#group-replicas", f"{primary.name}\n{primary.address}\nDOWN")
-        wait_until(lambda: page.text("#node-rows").count("B free") == 2, "two disks", HEARD_S)
-        self.wait_for(page, "#event-rows", "became the primary.")
-        primary.begin()
-        cluster.wait_agreed(3)
-
-        cluster.begin(1)
-        self.wait_for(page, "#verdict", "The cluster has not split: auto-split is off")
-        self.wait_for(page, "#node-rows", "spare")
-        cluster.wait_settled()
-        node.call("CLUSTER", "REBALANCE", "PAUSE")
-        node.call("CONFIG", "SET", "auto-split", "yes")
-        self.wait_for(page, "#verdict", "A split is due (rebalancing is paused")
-        node.call("CLUSTER", "REBALANCE", "RESUME")
-        self.wait_for(page, "#ring-text", "512 partitions")
-        self.assertNotIn("spare", page.text("#node-rows"))
-        self.assertEqual(page.text("#topology"), "")
-        self.assertEqual(page.complaints(), [])
-
-    def test_a_sharded_cluster_that_loses_a_node(self):
-        cluster, ports = self.start(*SHARDED)
-        first, _, last = cluster.nodes
-        self.assertEqual(first.ask("SET", MARKUP, "v"), "OK")
-        remote = next(key for key in map("hot:{}".format, range(99))
-                      if cluster.primary_of(key) is last)
-        with last.client() as client:
-            client.pipeline([("GET", remote)] * 500)
-
-        page = self.browser.open(f"http://127.0.0.1:{ports[0]}/")
-        self.wait_for(page, "#headline", "All 3 nodes are up. Tolerates 1 failure.")
-        for node in cluster.nodes:
-            self.assertIn(node.address, page.text("#node-rows"))
-        self.find(page, MARKUP)
-        self.wait_for(page, "#found", f"{MARKUP}: All 3 replicas are equal.")
-        self.wait_for(page, "#totals", "Keys: 1 ")
-        self.wait_for(page, "#hot", remote)
-        offsets = [node.port - first.port for node in cluster.nodes[1:]]
-        self.assertEqual(page.run("[...$('node-rows').querySelectorAll('a')].map((a) => a.port)"),
-                         ["", *(str(ports[0] + offset) for offset in offsets)])
-        self.assertEqual(page.complaints(), [])
-
-        last.kill()
-        cluster.wait(lambda: "n3 is DOWN" in page.text("#headline"), "the page shows it",
-                     DOWN_S + 2)
-        self.assertRegex(page.text("#node-rows"), r"n3[^$]*DOWN")
-        self.wait_for(page, "#event-rows", "n3 is down.")
-        self.wait_for(page, "#event-rows", "partitions of n3 got a new primary.")
-        page.run("location.hash = '#cli'")
-        self.wait_for(page, "#terminal", "Consistency level")
-        self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), '"OK"')
-        self.assertIn("(error) UNAVAILABLE", self.enter(page, "SET a b", level="ALL"))
-        page.run("location.hash = '#keys'")
-        self.wait_for(page, "#key-list .caption", "Keys 1–2")
-        self.assertRegex(page.text("#key-rows"), r"\na\s+string\s+none\s+\d+ B")
-        self.assertEqual(page.complaints(), [])
-        first.kill()
-        self.wait_for(page, "#headline", "n1 doesn't answer")
 
 
 if __name__ == "__main__":

@@ -57,6 +57,7 @@ MARKS = {
         # They keep every core busy and have fixed deadlines.
         "test_chart_installed.*",
         "test_dashboard.*",
+        "test_dashboard_clusters.*",
         "test_docs.*",
         "test_jobs_defaults.*Nodes.*",
         "test_peers.Replicaof.*",
@@ -76,6 +77,9 @@ MARKS = {
         "test_beside_sentinel.*.test_they_neither_*",
         "test_beside_sentinel.OfValkey.*",
         "test_chart_installed.*",
+        "test_dashboard_clusters.FiveNodes.*",
+        "test_dashboard_clusters.ThreeNodes.test_a_primary_that_is_cut_off_*",
+        "test_dashboard_clusters.ThreeNodes.test_the_chart_*",
         "test_remote_kills.*",
         "test_command_memory.CommandTable.*",
         "test_copy.*.test_a_backlog_*",
@@ -176,7 +180,7 @@ MARKS = {
         # Each of these has a similar test in CI, with another number of nodes or partitions.
         "test_client_failover.Sharded.*",
         "test_cluster_ends.ShardedSentinels.*",
-        "test_dashboard.ThreeNodes.test_a_sharded_*",
+        "test_dashboard_clusters.ThreeNodes.test_a_sharded_*",
         "test_jobs_defaults.FiveNodes.*",
         "test_random_cluster.ThreeNodes.*",
         "test_random_connections.ThreeNodes.*",

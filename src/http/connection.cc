@@ -7,6 +7,7 @@
 #include "http/guard.h"
 #include "http/json.h"
 #include "http/media_type.h"
+#include "http/page.h"
 #include "http/port.h"
 
 namespace quoris::http {
@@ -27,6 +28,18 @@ uint64_t memory_to_parse(const ByteChain& json) {
   }
   return 4 * json.size() +
          std::min(values, Json::kValuesMax) * (sizeof(Json) + 2 * sizeof(std::string));
+}
+
+// Browsers prompt for a password at each Basic challenge, so the console's script gets one that
+// they ignore.
+void adapt_challenge(const Request& request, bool is_console, Response& response) {
+  if (request.header("x-requested-with") == "quoris-console") {
+    response.headers = "WWW-Authenticate: Bearer realm=\"quoris\"\r\n";
+  } else if (is_console && accepts_html(request)) {
+    response.type = "text/html; charset=utf-8";
+    response.body.clear();
+    response.body.append(login_page());
+  }
 }
 
 }  // namespace
@@ -323,6 +336,8 @@ void Connection::conclude() {
 
 // A request isn't served, whatever its body says: that isn't waited for.
 void Connection::refuse(Response&& response) {
+  if (response.status == 401)
+    adapt_challenge(parser_.request(), found_.route->begin == &show_page, response);
   if (parser_.request().has_body()) return fail(std::move(response));
   refusal_ = std::move(response);
 }

@@ -11,8 +11,8 @@ namespace quoris::http {
 namespace {
 
 // Removes the type from the front, and leaves its parameters.
-bool take_json_type(std::string_view& media_type) {
-  return equals_ignoring_case(take_item(media_type, ';'), kJsonType);
+bool take_type(std::string_view& media_type, std::string_view wanted) {
+  return equals_ignoring_case(take_item(media_type, ';'), wanted);
 }
 
 bool has_zero_weight(std::string_view parameters) {
@@ -23,24 +23,28 @@ bool has_zero_weight(std::string_view parameters) {
   return false;
 }
 
+bool accepts_type(const Request& request, std::string_view type) {
+  for (const Header& header : request.headers) {
+    if (header.name != "accept") continue;
+    for (std::string_view list = header.value; !list.empty();) {
+      std::string_view range = take_item(list, ',');
+      if (take_type(range, type) && !has_zero_weight(range)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 bool has_json_body(const Request& request) {
   // Some clients repeat the type in a list.
   std::string_view types = request.header("content-type");
   std::string_view media_type = take_item(types, ',');
-  return take_json_type(media_type);
+  return take_type(media_type, kJsonType);
 }
 
-bool accepts_json(const Request& request) {
-  for (const Header& header : request.headers) {
-    if (header.name != "accept") continue;
-    for (std::string_view list = header.value; !list.empty();) {
-      std::string_view range = take_item(list, ',');
-      if (take_json_type(range) && !has_zero_weight(range)) return true;
-    }
-  }
-  return false;
-}
+bool accepts_json(const Request& request) { return accepts_type(request, kJsonType); }
+
+bool accepts_html(const Request& request) { return accepts_type(request, "text/html"); }
 
 }  // namespace quoris::http

@@ -11,4 +11,7 @@ namespace quoris::http {
 // An Accept header lists application/json with a weight above 0.
 [[nodiscard]] bool accepts_json(const Request& request);
 
+// The same for text/html, which a browser lists when it navigates to a page.
+[[nodiscard]] bool accepts_html(const Request& request);
+
 }  // namespace quoris::http

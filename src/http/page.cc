@@ -38,4 +38,19 @@ std::string_view page_policy() {
   return policy;
 }
 
+std::string_view login_page() {
+  return R"(<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>Log in to Quoris</title>
+<h1>Log in to Quoris</h1>
+<p>This node needs a valid user name and password. For the password of <code>requirepass</code>,
+the user name is <code>default</code>.</p>
+<p><a href="">Try again</a></p>
+</html>
+)";
+}
+
 }  // namespace quoris::http

@@ -13,4 +13,7 @@ namespace quoris::http {
 // attributes with script (onclick) nor with style.
 [[nodiscard]] std::string_view page_policy();
 
+// What a browser shows if its visitor cancels the login prompt.
+[[nodiscard]] std::string_view login_page();
+
 }  // namespace quoris::http

@@ -13,7 +13,9 @@ async function ask(path, request = {}, timeout_ms = ANSWER_MS) {
   const signal = AbortSignal.timeout(timeout_ms);
   // Browsers refuse an address that has a login, as that of the page itself may have.
   const address = new URL(path, location.origin + location.pathname);
-  const answer = await fetch(address, { ...request, signal }).catch(() => null);
+  // With this header, a refused login doesn't make the browser prompt at each request.
+  const headers = { ...request.headers, "X-Requested-With": "quoris-console" };
+  const answer = await fetch(address, { ...request, headers, signal }).catch(() => null);
   if (!answer) throw new Error(SILENCE);
   const told = await answer.json().catch(() => null);
   if (told?.error) {
@@ -40,8 +42,15 @@ function hasMajority(told) {
   return 2 * copies.filter((copy) => copy.answered).length > copies.length;
 }
 
-/** In words. @param {any} told what EXPLAIN says */
-function verdictOn(told) {
+/** @param {any} told what EXPLAIN says */
+const isStored = (told) => told.replicas.some((copy) => copy.version !== null);
+
+/**
+ * In words.
+ * @param {any} told what EXPLAIN says
+ * @param {string[]} searched the databases
+ */
+function verdictOn(told, searched) {
   const copies = told.replicas.filter((copy) => copy.role !== "coming");
   const heard = copies.filter((copy) => copy.answered);
   const versions = new Set(heard.map((copy) => copy.version));
@@ -49,7 +58,7 @@ function verdictOn(told) {
   const isWhole = heard.length === copies.length;
   const are = heard.length === 1 ? "has it" : "are equal";
   let text = `${all}${isWhole ? "" : " that answered"} ${are}.`;
-  if (versions.has(null)) text = "There is no such key.";
+  if (versions.has(null)) text = `There is no such key in database ${listed(searched, "or")}.`;
   if (versions.size > 1) text = "The replicas differ.";
   if (!hasMajority(told)) text = "Too few replicas answered to tell its current value.";
   if (heard.length === 0) text = "No replica answered.";
@@ -82,45 +91,88 @@ function showCopies(told) {
       written: copy["age-ms"] === null ? UNKNOWN : `${time(copy["age-ms"] * 1000)} ago`,
     };
   });
-  const isShared = known.status?.cluster;
+}
+
+/** @param {any} told what EXPLAIN says */
+function placeOf(told) {
+  if (!known.status?.cluster) return "";
   const partition = told.partitions === 1 ? "The only partition" : `Partition ${told.partition}`;
   const group = told.group ? `, key group ${visible(told.group, 40)}` : "";
-  put($("found-place"), isShared ? `${partition}, slot ${told.slot}${group}.` : "");
+  return `${partition}, slot ${told.slot}${group}.`;
+}
+
+const DATABASES_SEARCHED_MAX = 16;
+
+/** The chosen database, or else database 0 and those that have keys. */
+async function databasesToSearch() {
+  if ($("key-database").value) return [$("key-database").value];
+  const { databases } = await fetchKeyCounts();
+  return [...new Set(["0", ...databases.map(({ number }) => String(number))])];
+}
+
+/**
+ * Runs EXPLAIN in each database, and describes the first one that has the key.
+ * @param {Bytes} key
+ * @returns {Promise<{told: any, text: string, place: string}>}
+ */
+async function locate(key) {
+  const wanted = await databasesToSearch();
+  const answers = await Promise.all(
+    wanted.slice(0, DATABASES_SEARCHED_MAX).map((database) =>
+      query(["EXPLAIN", key], { database }).then(
+        (told) => ({ database, told }),
+        (error) => ({ database, error }),
+      ),
+    ),
+  );
+  const heard = answers.filter(({ told }) => told);
+  if (heard.length === 0) throw answers[0].error;
+  const numbers = (some) => some.map(({ database }) => database);
+  const [first, ...others] = heard.filter(({ told }) => isStored(told));
+  // A key is absent only if a majority says so in every database.
+  const { told } = first ?? heard.find((each) => !hasMajority(each.told)) ?? heard[0];
+  const skipped = wanted.filter((database) => !numbers(heard).includes(database));
+  const why = answers.find(({ error }) => error)?.error.message ?? "enter the database.";
+  const place = [
+    first && `Database ${first.database}.`,
+    placeOf(told),
+    others.length > 0 && `The name also exists in database ${listed(numbers(others))}.`,
+    skipped.length > 0 && `Database ${listed(skipped)} could not be searched: ${why}`,
+  ];
+  const text = `${keyText(key)}: ${verdictOn(told, numbers(heard))}`;
+  return { told, text, place: place.filter(Boolean).join(" ") };
 }
 
 let searches = 0;
 
-/** @param {string} key */
-async function find(key) {
+async function find() {
   const search = (searches += 1);
   put($("found"), "Asking …");
   $("found-copies").hidden = true;
   put($("found-place"), "");
-  let text = "";
-  let told = null;
-  try {
-    told = (await ask(`keys?explain=${encodeURIComponent(key)}`)).result;
-    text = `${visible(key)}: ${verdictOn(told)}`;
-  } catch (error) {
-    text = error.message;
-  }
+  stamp($("found-age"), 0);
+  const found = await locate(keyOf($("key").value)).catch((error) => ({ text: error.message }));
   if (search !== searches) return; // another key is looked for by now
-  put($("found"), text);
-  $("found-copies").hidden = !told;
-  if (told) showCopies(told);
+  put($("found"), found.text);
+  if (!found.told) return;
+  $("found-copies").hidden = false;
+  showCopies(found.told);
+  put($("found-place"), found.place);
+  stamp($("found-age"), Date.now());
 }
 
 $("search").addEventListener("submit", (event) => {
   event.preventDefault();
-  find($("key").value);
+  find();
 });
 
 $("hot-rows").addEventListener("click", (event) => {
   const button = event.target.closest("button");
   if (!button) return;
-  $("key").value = button.value;
+  $("key").value = button.textContent;
+  $("key-database").value = ""; // hot keys are counted by name, over all databases
   $("find").scrollIntoView({ block: "nearest" });
-  find(button.value); // a field of a form has no line feeds, a key may
+  find();
 });
 
 // --- faults -------------------------------------------------------------------------------------

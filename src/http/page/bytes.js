@@ -91,6 +91,16 @@ function escaped(value, most, { quoted = false, multiline = false } = {}) {
 }
 
 /**
+ * A key or another name, in which white space at either end is an escape as well.
+ * @param {Bytes} name
+ * @param {number} most bytes
+ */
+const escapedName = (name, most) =>
+  escaped(name, most, { quoted: name === "" }).replace(/^\s|\s$/g, (space) =>
+    hexEscapes(binaryOfText(space)),
+  );
+
+/**
  * @param {string} binary
  * @returns {Bytes}
  */
@@ -104,6 +114,13 @@ const unescapedByte = (escape) =>
   escape.length > 2
     ? String.fromCharCode(parseInt(escape.slice(2), 16))
     : UNESCAPED[escape[1]] || escape[1];
+
+/**
+ * A typed key, with the escapes that escapedName() writes.
+ * @param {string} text
+ */
+const keyOf = (text) =>
+  text === '""' ? "" : bytesOfBinary(binaryOfText(text).replace(ESCAPE, unescapedByte));
 
 /**
  * A typed glob pattern, with the escapes that escaped() writes. An escaped byte is never a

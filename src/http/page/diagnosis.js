@@ -28,7 +28,7 @@ function* conditionFindings({ conditions, nodes }) {
     const isName = nodes.some((node) => node.id === text.split(/[ :]/)[0]);
     const start = isName ? text[0] : text[0].toUpperCase();
     yield {
-      ...GRADES[severity](`${visible(start + text.slice(1), 400)}.`),
+      ...GRADES[severity](`${prose(start + text.slice(1))}.`),
       outlook: prose([effect, next].filter(Boolean).join(" ")),
       remedy: advised.has(name) ? "" : prose(`${name}: ${remedy}`),
     };
@@ -38,7 +38,7 @@ function* conditionFindings({ conditions, nodes }) {
 
 /** Why the cluster has spare nodes. @param {Status} status */
 function* spares({ cluster: { split, split_detail: why } }) {
-  if (why && split === "unsplit") yield note(`The cluster has not split: ${visible(why, 300)}.`);
+  if (why && split === "unsplit") yield note(`The cluster has not split: ${prose(why)}.`);
 }
 
 /** @param {Status} status */
@@ -50,7 +50,7 @@ function moves({ cluster, conditions }) {
   const open = running + waiting;
   if (open === 0 || paused) return [];
   const end = Number.isFinite(left) ? `, for about ${seconds(left)} more` : "";
-  return [note(`Rebalancing: ${count(open)} partition${open === 1 ? "" : "s"} to go${end}.`)];
+  return [note(`Rebalancing: ${counted(open, "partition")} to go${end}.`)];
 }
 
 /** What clients were told in the last seconds. @param {Status} status @param {Past} past */
@@ -58,12 +58,12 @@ function answers(status, { earlier }) {
   if (!earlier?.stats || !status.stats) return [];
   const passed = seconds(Math.round((status.time_ms - earlier.time_ms) / 1000));
   return [
-    ["refused", "commands were refused, because too few replicas answered"],
-    ["uncertain", "commands ended as -UNCERTAIN"],
-    ["conflicts", "writes lost against newer ones (see CONFLICTS)"],
-  ].flatMap(([field, what]) => {
+    ["refused", "command", "failed, because too few replicas answered"],
+    ["uncertain", "command", "ended as -UNCERTAIN"],
+    ["conflicts", "write", "lost a conflict (see CONFLICTS)"],
+  ].flatMap(([field, noun, what]) => {
     const more = status.stats[field] - earlier.stats[field];
-    return more > 0 ? [note(`${count(more)} ${what} in the last ${passed}.`)] : [];
+    return more > 0 ? [note(`In the last ${passed}, ${counted(more, noun)} ${what}.`)] : [];
   });
 }
 

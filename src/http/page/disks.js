@@ -12,17 +12,11 @@ const DISK_USES = {
   backlog: "Backlog for followers",
 };
 
-const clusterDisks = { nodes: /** @type {{id: string, disk: Disk | null}[]} */ ([]), due_ms: 0 };
-
-async function fetchDisks() {
-  clusterDisks.due_ms = Infinity;
-  try {
-    clusterDisks.nodes = JSON.parse(await run(["STATUS", "DISKS"])).nodes;
-  } catch (error) {
-    clusterDisks.nodes = [];
-  }
-  clusterDisks.due_ms = Date.now() + DISKS_POLL_MS;
-}
+/** @type {Poll<{id: string, disk: Disk | null}[]>} */
+const clusterDisks = new Poll(
+  DISKS_POLL_MS,
+  async () => JSON.parse(await run(["STATUS", "DISKS"])).nodes,
+);
 
 /** @param {Disk} disk */
 const usedBytes = (disk) => Object.keys(DISK_USES).reduce((sum, use) => sum + disk[use], 0);
@@ -33,16 +27,14 @@ const usedBytes = (disk) => Object.keys(DISK_USES).reduce((sum, use) => sum + di
  * @param {Status} stats
  */
 function diskCells(node, stats) {
-  const report = node.is_self ? stats : clusterDisks.nodes.find(({ id }) => id === node.id);
+  const reports = clusterDisks.read(!node.is_self) || [];
+  const report = node.is_self ? stats : reports.find(({ id }) => id === node.id);
   if (!report || !report.disk || node.is_lost) return { disk: UNKNOWN, free: "" };
   return { disk: bytes(usedBytes(report.disk)), free: `${bytes(report.disk.available)} free` };
 }
 
 /** @param {Status} status */
-function showDisk({ cluster, stats }) {
-  // In a simulation, the request would become part of the run.
-  const mayAsk = cluster && !simulation && !document.hidden && !$("overview").hidden;
-  if (mayAsk && Date.now() >= clusterDisks.due_ms) fetchDisks();
+function showDisk({ stats }) {
   const disk = stats && stats.disk;
   $("disk").hidden = !disk;
   if (!disk) return;

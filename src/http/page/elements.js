@@ -32,3 +32,25 @@ function fill(parent, template, items, texts) {
 
 /** @param {string} id @param {[string, string][]} pairs */
 const fillPairs = (id, pairs) => fill($(id), "pair", pairs, ([what, value]) => ({ what, value }));
+
+/** From then on, a result that is not refreshed states its age. */
+const AGED_S = 5;
+
+function showAges() {
+  for (const element of document.querySelectorAll(".age")) {
+    const ms = Number(element.getAttribute("data-read-ms"));
+    const age_s = Math.floor((Date.now() - ms) / 1000);
+    const age = age_s < AGED_S ? "" : `, ${seconds(age_s)} ago`;
+    put(element, ms > 0 ? `As of ${clockTime(ms)}${age}` : "");
+  }
+}
+
+/**
+ * Says when a result was read.
+ * @param {Element} element of the class `age`
+ * @param {number} ms 0 if there is no result
+ */
+function stamp(element, ms) {
+  element.setAttribute("data-read-ms", String(ms));
+  showAges();
+}

@@ -1,6 +1,7 @@
 // The source that this node or cluster follows, and its own followers.
 
 const FOLLOWING_LATE_S = 10;
+const REMOTE_LATE_S = 120; // as for the condition backup-remote-lagging
 
 /** @param {Status} status */
 function showStandby({ source }) {
@@ -28,16 +29,20 @@ function sourceCard({ address, state, lag_ms }) {
  * @param {Status} follower
  * @returns {Card}
  */
-function followerCard({ name, address, state, lag_bytes, silent_s }) {
+function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s }) {
   const isTool = address.endsWith(":0");
   const card = {
     name: (isTool ? "Backup" : "Standby") + (name ? ` ${visible(name)}` : ""),
     where: visible(isTool ? address.slice(0, -2) : address),
   };
   if (state !== "online") return { ...card, ...warn("full sync") };
-  const lag = lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync";
+  const parts = [lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync"];
   const isSilent = silent_s > FOLLOWING_LATE_S;
-  return { ...card, ...(isSilent ? warn(`${lag}, silent for ${seconds(silent_s)}`) : good(lag)) };
+  if (isSilent) parts.push(`silent for ${seconds(silent_s)}`);
+  // The backup's last report is as old as its silence.
+  const remote_s = Number.isFinite(remote_lag_s) ? remote_lag_s + silent_s : NaN;
+  if (remote_s >= 0) parts.push(`remote backup ${seconds(remote_s)} old`);
+  return { ...card, ...(isSilent || remote_s > REMOTE_LATE_S ? warn : good)(parts.join(", ")) };
 }
 
 /**

@@ -15,7 +15,7 @@
 const CHARTS = {
   requests: {
     title: "Requests / s",
-    series: { ops_per_s: "this node", cluster_ops_per_s: "all nodes" },
+    series: { ops_per_s: "executed here", client_ops_per_s: "from its clients" },
     format: count,
     leastTop: 10,
   },
@@ -25,6 +25,7 @@ const CHARTS = {
     format: time,
     leastTop: 10,
   },
+  fsync: { title: "Fsync latency", series: { fsync_us: "mean" }, format: time, leastTop: 100 },
   errors: { title: "Errors / s", series: { errors_per_s: "" }, format: count, leastTop: 1 },
   memory: { title: "Memory", series: { memory: "" }, format: bytes, leastTop: 1024 },
   lag: {
@@ -50,9 +51,6 @@ const recorded = {
   isFetching: false,
   graphs: /** @type {Map<string, any>} */ (new Map()),
 };
-
-/** @param {number} ms */
-const clockTime = (ms) => new Date(ms).toLocaleTimeString("en-GB");
 
 /**
  * With the date, unless it is that of `nowMs`.
@@ -103,7 +101,7 @@ function drawChart(name, figure) {
   const spec = CHARTS[name];
   const { samples, time_ms: nowMs } = recorded.history;
   const isAlone = document.body.dataset.alone === "yes";
-  const fields = Object.keys(spec.series).filter((field) => !(isAlone && /^cluster/.test(field)));
+  const fields = Object.keys(spec.series).filter((field) => !(isAlone && /^client/.test(field)));
   const sinceMs = nowMs - Number($("history-span").value) * 1000;
   /** @type {any[][]} */
   const rows = samples.time_ms
@@ -153,7 +151,9 @@ function showEvents() {
   fill($("event-rows"), "event-row", newestFirst, (event, row) => {
     row.dataset.grade = GRADE_OF_SEVERITY[event.severity];
     row.querySelector("time").dateTime = new Date(event.time_ms).toISOString();
-    return { time: eventTime(event.time_ms, nowMs), text: visible(event.text, 200) };
+    // A node that was cut off knows only when it learned of the event.
+    const when = (event.late ? "before " : "") + eventTime(event.time_ms, nowMs);
+    return { time: when, text: visible(event.text, 200) };
   });
 }
 

@@ -1,6 +1,6 @@
-// The hottest keys. STATUS has those of this node; in a cluster, HOTKEYS asks all nodes.
+// The hottest keys. HOTKEYS asks all nodes. STATUS has this node's, with names as lossy text.
 
-/** @typedef {{key: string, per_s: number}} HotKey */
+/** @typedef {{key: Bytes, per_s: number}} HotKey */
 
 const HOT_KEYS_MS = 5000; // between two requests
 const HOT_PER_S_MIN = 0.05; // a lower rate would be shown as 0
@@ -8,44 +8,30 @@ const HOT_PER_S_MIN = 0.05; // a lower rate would be shown as 0
 /** A key that is truncated or not text, and so can't be looked up by the name that is shown. */
 const IN_PART = /\ufffd|\.\.\. \(\d+ more bytes\)$/;
 
-const clusterHotKeys = {
-  keys: /** @type {HotKey[] | null} */ (null),
-  scope: "",
-  due_ms: 0,
-};
-
-async function fetchClusterHotKeys() {
-  clusterHotKeys.due_ms = Infinity;
-  try {
-    const found = await run(["HOTKEYS", "FULL"]);
-    clusterHotKeys.scope = found["silent-nodes"].length > 0 ? "the reachable nodes" : "the cluster";
-    clusterHotKeys.keys = found.keys.map((/** @type {Record<string, any>} */ use) => ({
-      key: isBinary(use.key) ? atob(use.key.base64).replace(/[\x80-\xff]/g, "\ufffd") : use.key,
+const hotKeys = new Poll(HOT_KEYS_MS, async () => {
+  const found = await run(["HOTKEYS", "FULL"]);
+  return {
+    scope: found["silent-nodes"].length > 0 ? "the reachable nodes" : "the cluster",
+    keys: found.keys.map((/** @type {Record<string, any>} */ use) => ({
+      key: use.key,
       per_s: (use["reads-per-minute"] + use["writes-per-minute"]) / 60,
-    }));
-  } catch (error) {
-    clusterHotKeys.keys = null; // this node's keys are shown instead
-  }
-  clusterHotKeys.due_ms = Date.now() + HOT_KEYS_MS;
-}
+    })),
+  };
+});
 
 /** @param {Status} status */
 function showHotKeys({ cluster, hot, node }) {
   $("hot").hidden = !hot;
   if (!hot) return;
-  // In a simulation, the request would become part of the run.
-  const mayAsk = cluster && cluster.in_touch && !simulation;
-  if (!mayAsk) clusterHotKeys.keys = null;
-  else if (!document.hidden && Date.now() >= clusterHotKeys.due_ms) fetchClusterHotKeys();
-  put($("hot-scope"), clusterHotKeys.keys ? clusterHotKeys.scope : visible(node, 40));
+  const found = hotKeys.read(!cluster || cluster.in_touch);
+  put($("hot-scope"), found && cluster ? found.scope : visible(node, 40));
   /** @type {HotKey[]} */
-  const all = clusterHotKeys.keys || hot;
+  const all = found ? found.keys : hot;
   const shown = all.filter(({ per_s }) => per_s >= HOT_PER_S_MIN);
   $("hot").querySelector(".none").hidden = shown.length > 0;
   fill($("hot-rows"), "hot-row", shown, (entry, row) => {
-    const button = row.querySelector("button");
-    button.value = entry.key;
-    button.disabled = IN_PART.test(entry.key) || Boolean(simulation);
-    return { key: visible(entry.key), pace: `${count(entry.per_s)} / s` };
+    const key = keyText(entry.key);
+    row.querySelector("button").disabled = IN_PART.test(key) || Boolean(simulation);
+    return { key, pace: `${count(entry.per_s)} / s` };
   });
 }

@@ -2,10 +2,15 @@
 
 const HITS_PER_PAGE = 20;
 const FIELD_BYTES = 300;
+const EXCERPT_LEAD = 40; // characters before the matching word
 const BUILD_POLL_MS = 1000;
+const NO_INDEXES =
+  "No indexes that this user may see. Create one with FT.CREATE, or log in as a user whose key " +
+  "patterns cover the index's prefixes.";
 
 const hitPager = new Pager($("index-query"));
 let indexNames = /** @type {Bytes[]} */ ([]);
+let indexInfos = /** @type {Reply[]} */ ([]); // in the same order
 let buildPoll = 0;
 
 /**
@@ -54,7 +59,9 @@ async function listIndexes() {
       ...indexFacts(replies[i]),
     }));
     offerIndexes(names);
-    put($("index-note"), names.length > 0 ? "" : "No indexes. Create one with FT.CREATE.");
+    indexInfos = replies;
+    put($("index-note"), names.length > 0 ? "" : NO_INDEXES);
+    stamp($("index-age"), Date.now());
     clearTimeout(buildPoll);
     if (replies.some(({ result }) => result && Number(result.indexing))) {
       buildPoll = window.setTimeout(listIndexes, BUILD_POLL_MS);
@@ -64,17 +71,64 @@ async function listIndexes() {
   }
 }
 
-/** @param {{id: Bytes, extra_attributes?: Record<string, any>}} hit */
-function hitRow({ id, extra_attributes: fields }) {
-  const lines = Object.entries(fields || {}).map(
-    ([name, value]) => `${keyText(name)}: ${escaped(value, FIELD_BYTES)}`,
-  );
-  return tableRow("td", [keyText(id), lines.join("\n")]);
+/**
+ * The start of a value, or the part around the first word of the query if the start lacks it.
+ * @param {Bytes} value
+ * @param {string} queryText
+ */
+function excerpt(value, queryText) {
+  const words = queryText.replace(/@[^:]*:/g, " ").match(/[\p{L}\p{N}]{2,}/gu);
+  if (typeof value !== "string" || !words) return escaped(value, FIELD_BYTES);
+  const at = value.search(new RegExp(words.join("|"), "iu"));
+  const before = value.slice(0, Math.max(at, 0));
+  const isInStart = binaryOfText(before.slice(0, FIELD_BYTES)).length < FIELD_BYTES - EXCERPT_LEAD;
+  if (isInStart) return escaped(value, FIELD_BYTES);
+  const lead = [...before.slice(-2 * EXCERPT_LEAD)].slice(-EXCERPT_LEAD).join("");
+  return `… ${escaped(lead + value.slice(at), FIELD_BYTES)}`;
+}
+
+/** @param {Bytes} key of a result, which is in database 0 */
+function openHit(key) {
+  $("keys-database").value = "0";
+  history.pushState(null, "", "#keys");
+  showView();
+  openKey(key, {});
+}
+
+/**
+ * @param {{id: Bytes, extra_attributes?: Record<string, any>}[]} hits
+ * @param {string} queryText
+ */
+function showHits(hits, queryText) {
+  $("hit-rows").replaceChildren();
+  fill($("hit-rows"), "hit-row", hits, ({ id, extra_attributes: fields }, row) => {
+    row.querySelector("button").addEventListener("click", () => openHit(id));
+    const lines = Object.entries(fields || {}).map(
+      ([name, value]) => `${keyText(name)}: ${excerpt(value, queryText)}`,
+    );
+    return { key: keyText(id), fields: lines.join("\n") };
+  });
+}
+
+/**
+ * A JSON document comes as one value, of which only a part is shown. So its indexed fields are
+ * asked for as well.
+ * @param {Reply} reply to FT.INFO
+ * @returns {Command}
+ */
+function returnClause({ result: info }) {
+  if (!info || info.index_definition.key_type !== "JSON") return [];
+  /** @type {{type: string, attribute: Bytes}[]} */
+  const fields = info.attributes;
+  const names = fields.filter(({ type }) => type !== "VECTOR").map(({ attribute }) => attribute);
+  return ["RETURN", names.length + 1, ...names, "$"];
 }
 
 function runQuery() {
-  const index = indexNames[$("query-index").selectedIndex];
-  const search = ["FT.SEARCH", index, $("query-text").value || "*", "DIALECT", 2];
+  const chosen = $("query-index").selectedIndex;
+  const text = $("query-text").value || "*";
+  const returned = returnClause(indexInfos[chosen]);
+  const search = ["FT.SEARCH", indexNames[chosen], text, ...returned, "DIALECT", 2];
   let total = 0;
   hitPager.open({
     size: HITS_PER_PAGE,
@@ -85,7 +139,7 @@ function runQuery() {
       return { items: reply.results, cursor: next < total ? next : null };
     },
     prepare: async (hits, first) => () => {
-      $("hit-rows").replaceChildren(...hits.map(hitRow));
+      showHits(hits, text);
       const range = rangeText("Results", first, hits.length);
       return hits.length > 0 ? `${range} of ${plain.format(total)}` : range;
     },

@@ -49,9 +49,9 @@ function nodeText(type, fetched) {
     return escaped(JSON.parse(fetched), CELL_BYTES, { quoted: true });
   }
   if (type === "string") return `a string of ${bytes(fetched)}`;
-  const counted = (/** @type {string} */ noun) =>
+  const length = (/** @type {string} */ noun) =>
     `${plain.format(fetched)} ${noun}${fetched === 1 ? "" : "s"}`;
-  return type === "object" ? `{${counted("member")}}` : `[${counted("element")}]`;
+  return type === "object" ? `{${length("member")}}` : `[${length("element")}]`;
 }
 
 /**

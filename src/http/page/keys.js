@@ -127,7 +127,13 @@ const valuePager = new Pager($("key-value"));
 const byKeyName = new Intl.Collator("en", { numeric: true });
 
 /** @param {Bytes} key */
-const keyText = (key) => escaped(key, KEY_BYTES, { quoted: key === "" });
+const keyText = (key) => escapedName(key, KEY_BYTES);
+
+/** @type {Record<string, string>} the types that TYPE calls by a module's internal name */
+const TYPE_LABELS = { "MBbloom--": "bloom", [JSON_TYPE]: "json" };
+
+/** @param {string} type */
+const typeLabel = (type) => TYPE_LABELS[type] || type;
 
 /**
  * @param {Bytes} key
@@ -146,10 +152,17 @@ const factCommands = (key) => [
 function factsOf([type, ttl, size]) {
   const refusal = type.error && (type.error.code === "NOPERM" ? "no access" : type.error.code);
   return {
-    type: visible(refusal || (type.result === "none" ? "deleted" : type.result)),
+    type: visible(refusal || (type.result === "none" ? "deleted" : typeLabel(type.result))),
     ttl: ttl.result === -1 ? "none" : time(ttl.result >= 0 ? ttl.result * 1000 : null),
     size: bytes(size.result),
   };
+}
+
+/** @param {Reply[]} replies to factCommands() */
+function showValueFacts(replies) {
+  if (resultOf(replies[0]) === "none") throw new Error("This key no longer exists.");
+  const { type, ttl, size } = factsOf(replies);
+  put($("value-facts"), `${type} · TTL ${ttl} · ${size} in memory`);
 }
 
 /**
@@ -187,16 +200,22 @@ function valueListing(key, typeName, connection) {
     size: isString ? 1 : PAGE_ROWS,
     load: (cursor) => type.load(read, key, cursor),
     async prepare(items, first) {
-      const length = type.length ? await read([type.length, key]) : items.length;
+      const lengthCommands = type.length ? [[type.length, key]] : [];
+      const replies = await runPipeline([...factCommands(key), ...lengthCommands], connection);
+      const length = type.length ? resultOf(replies[replies.length - 1]) : items.length;
       const part = isString && items[0];
       const from = part ? part.from : first;
       const shown = part ? part.binary.length : items.length;
       return () => {
+        put($("value-facts"), "");
+        showValueFacts(replies);
         $("value-head").replaceChildren(tableRow("th", type.columns));
         $("value-rows").replaceChildren(
           ...items.map((item, i) => tableRow("td", type.cells(item, first + i))),
         );
-        return rangeText(type.unit, from, shown) + (shown ? ` of ${plain.format(length)}` : "");
+        const range = rangeText(type.unit, from, shown);
+        if (from + shown <= length) return range + (shown ? ` of ${plain.format(length)}` : "");
+        return `${range}. The value has shrunk: its length is now ${plain.format(length)}.`;
       };
     },
   };
@@ -211,20 +230,20 @@ let keysOpened = 0;
 async function openKey(key, connection) {
   const turn = (keysOpened += 1);
   $("key-value").hidden = false;
-  put($("value-name"), escaped(key, CELL_BYTES, { quoted: key === "" }));
+  put($("value-name"), escapedName(key, CELL_BYTES));
   put($("value-facts"), "");
   $("value-tree").replaceChildren();
   valuePager.clear("Loading …");
   try {
     const replies = await runPipeline(factCommands(key), connection);
     if (turn !== keysOpened) return;
-    const type = resultOf(replies[0]);
-    if (type === "none") throw new Error("This key no longer exists.");
-    const facts = factsOf(replies);
-    put($("value-facts"), `${facts.type} · TTL ${facts.ttl} · ${facts.size} in memory`);
+    showValueFacts(replies);
+    const type = replies[0].result;
     if (type === JSON_TYPE) {
       const tree = await documentTree({ key, connection });
-      if (turn === keysOpened) $("value-tree").replaceChildren(tree);
+      if (turn !== keysOpened) return;
+      $("value-tree").replaceChildren(tree);
+      stamp($("value-age"), Date.now());
     } else if (VALUE_TYPES[type]) {
       await valuePager.open(valueListing(key, type, connection));
     } else {
@@ -271,7 +290,9 @@ function listKeys() {
   });
 }
 
-$("keys-type").append(...[...Object.keys(VALUE_TYPES), JSON_TYPE].map((name) => new Option(name)));
+for (const type of [...Object.keys(VALUE_TYPES), JSON_TYPE]) {
+  $("keys-type").append(new Option(typeLabel(type), type));
+}
 $("keys-form").addEventListener("submit", (/** @type {Event} */ event) => {
   event.preventDefault();
   listKeys();

@@ -2,20 +2,24 @@
 
 /** @typedef {Record<string, any>} NodeStatus an element of `nodes` in STATUS */
 
+const KEYS_POLL_MS = 2000;
+
+/** @returns {Promise<{complete: boolean, databases: {number: number, keys: number}[]}>} */
+const fetchKeyCounts = async () => JSON.parse(await run(["STATUS", "KEYS"]));
+
+const keyCounts = new Poll(KEYS_POLL_MS, fetchKeyCounts);
+
 /**
- * Keys of the whole database, each counted once. A node reports the keys of all its replicas.
+ * Keys of all databases, each counted once. A node's own count includes all its replicas.
  * @param {Status} status
  */
-function totalKeys({ nodes, partitions }) {
-  /** @type {NodeStatus[]} */
-  const heard = nodes.filter((/** @type {NodeStatus} */ node) => Number.isFinite(node.keys));
-  const self = heard.find((node) => node.is_self);
-  if (!partitions || (self && self.replicas === partitions.length)) return count(self && self.keys);
-  /** @param {string} field */
-  const sum = (field) => heard.reduce((total, node) => total + node[field], 0);
-  if (!(sum("replicas") > 0)) return UNKNOWN;
-  const keys = Math.round((sum("keys") * partitions.length) / sum("replicas"));
-  return `about ${count(keys)}`; // the other nodes' counts are some seconds old
+function totalKeys({ cluster, nodes, partitions }) {
+  const self = nodes.find((/** @type {NodeStatus} */ node) => node.is_self);
+  const hasAll = !partitions || (simulation && self && self.replicas === partitions.length);
+  if (hasAll) return count(self && self.keys);
+  const counts = keyCounts.read(cluster.in_touch);
+  if (!counts || !counts.complete) return UNKNOWN;
+  return count(counts.databases.reduce((sum, { keys }) => sum + keys, 0));
 }
 
 /** @param {Status} status */
@@ -51,7 +55,7 @@ function consoleAddresses(nodes) {
   const ownPort = Number(location.port) || (location.protocol === "https:" ? 443 : 80);
   for (const { node, host, port } of located) {
     const httpPort = ownPort + (sharesHosts ? port - self.port : 0);
-    if (node.is_self || node.state === "down" || httpPort < 1 || httpPort > 65535) continue;
+    if (node.is_self || httpPort < 1 || httpPort > 65535) continue;
     const name = host === self.host ? location.hostname : host;
     addresses.set(node.number, `${location.protocol}//${name}:${httpPort}${location.pathname}`);
   }

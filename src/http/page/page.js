@@ -35,19 +35,21 @@ function showVerdict([first, ...others]) {
   document.title = `${sign} ${known.status?.source ? "Standby: " : ""}${text}`;
 }
 
-/** Links to the consoles of the other nodes. */
-function pagesElsewhere() {
-  if (simulation) return []; // all its nodes are behind this page
-  const nodes = known.status?.nodes ?? [];
-  const addresses = consoleAddresses(nodes);
-  return nodes
-    .filter((node) => addresses.has(node.number))
-    .map((node) => {
-      const link = document.createElement("a");
-      link.href = addresses.get(node.number);
-      link.textContent = visible(node.id, 40);
-      return link;
-    });
+/**
+ * Shows a paragraph with links to the consoles of these nodes, unless there is no such link.
+ * @param {string} id
+ * @param {NodeStatus[]} nodes
+ */
+function showLinks(id, nodes) {
+  // All nodes of a simulation are behind this page.
+  const addresses = consoleAddresses(simulation ? [] : (known.status?.nodes ?? []));
+  const linked = nodes.filter((node) => addresses.has(node.number));
+  fill($(id).querySelector(".links"), "link", linked, (node, link) => {
+    link.href = addresses.get(node.number);
+    put(link, visible(node.id, 40));
+    return {};
+  });
+  $(id).hidden = linked.length === 0;
 }
 
 /** The node answers, but the user lacks permission for STATUS. */
@@ -55,25 +57,26 @@ const isForbidden = () => known.refusal.startsWith("NOPERM ");
 
 const FORBIDDEN = "This user may not see the node's status. The overview needs the rule +status.";
 
+const isLoggedOut = () => /^(NOAUTH|WRONGPASS) /.test(known.refusal);
+
+const LOGGED_OUT =
+  "The node no longer accepts this login. The password has changed, or the user is gone.";
+
 function showSilence() {
   const node = known.status ? visible(known.status.node, 40) : "The node";
   const since = clockTime(known.heard_ms);
   let why = `${node} doesn't answer. It is down or unreachable.`;
   if (simulation) why = silenceOf(simulation);
   if (known.refusal) why = `${node} reports no status: ${known.refusal}`;
+  if (isLoggedOut()) why = LOGGED_OUT;
   const findings = [isForbidden() ? note(FORBIDDEN) : bad(why)];
   if (known.status) {
     findings.push(note(`The data below is from ${since}. The page keeps retrying.`));
   }
   showVerdict(findings);
-  const links = pagesElsewhere();
-  if ($("elsewhere").hidden && links.length > 0) {
-    $("elsewhere").replaceChildren(
-      "Try another node: ",
-      ...links.flatMap((link) => [link, " "]),
-    );
-  }
-  $("elsewhere").hidden = links.length === 0;
+  const others = isLoggedOut() ? [] : (known.status?.nodes ?? []);
+  showLinks("elsewhere", others.filter((node) => node.state !== "down"));
+  $("faults-elsewhere").hidden = true;
 }
 
 let shown_ms = Date.now(); // when the page was last brought to the front
@@ -83,10 +86,11 @@ function showAge() {
   const now = Date.now();
   const age_ms = now - known.heard_ms;
   const patience_ms = document.hidden ? 3 * HIDDEN_MS : OLD_MS;
-  const isLate = now - Math.max(known.heard_ms, shown_ms) > patience_ms;
+  const isLate = now - Math.max(known.heard_ms, shown_ms) > patience_ms || isLoggedOut();
   const isKnown = known.heard_ms > 0;
   document.body.dataset.live = !isKnown ? "never" : isLate ? "old" : "yes";
-  const age = age_ms < OLD_MS ? "live" : `${seconds(Math.floor(age_ms / 1000))} old`;
+  $("login").hidden = !isLoggedOut();
+  const age = age_ms < OLD_MS && !isLate ? "live" : `${seconds(Math.floor(age_ms / 1000))} old`;
   put($("live-text"), isForbidden() ? "status not permitted" : isKnown ? age : "connecting");
   if (isLate || known.refusal || known.isSilent) showSilence();
   else $("elsewhere").hidden = true;
@@ -184,15 +188,28 @@ const SYNCED = {
   no: "no fsync",
 };
 
+/** For the partitions that this node is primary of. @param {Status} status */
+function replicaState({ cluster, nodes, stats }) {
+  if (!stats?.lag || !cluster.in_touch) return "unknown";
+  const behind = stats.lag.flatMap(({ node, changes, ms, in_sync }) => {
+    const name = visible(node, 30);
+    if (changes > 0) return [`${name} lacks ${counted(changes, "change")}, for ${time(ms * 1000)}`];
+    if (nodes.some(({ id, is_lost }) => id === node && is_lost)) return [`${name} is down`];
+    return in_sync === false ? [`${name} is not in sync`] : [];
+  });
+  return behind.join("; ") || "in sync";
+}
+
+/** The mean of the last seconds. */
+function fsyncLatency() {
+  const fsyncs = pace((status) => status.stats?.log?.fsyncs);
+  return time(fsyncs > 0 ? pace((status) => status.stats.log.fsync_total_us) / fsyncs : null);
+}
+
 /** @param {Status} status */
-function showData({ cluster, stats }) {
-  const { lag, log } = stats ?? {};
-  const behind = (lag ?? [])
-    .filter((copy) => copy.changes > 0)
-    .map((copy) => {
-      const age = time(copy.ms * 1000);
-      return `${visible(copy.node, 30)} lacks ${count(copy.changes)} changes, for ${age}`;
-    });
+function showData(status) {
+  const { cluster, stats } = status;
+  const log = stats?.log;
   const written = !log
     ? UNKNOWN
     : log.appendonly
@@ -201,6 +218,7 @@ function showData({ cluster, stats }) {
   /** @type {[string, string][]} */
   const pairs = [
     ["Append-only log", log?.last_write_ok === false ? "can't be written" : written],
+    ...(log?.appendonly ? [["Fsync latency", fsyncLatency()]] : []),
     ["Evicted keys", count(stats?.evicted_keys)],
   ];
   if (cluster) {
@@ -210,14 +228,11 @@ function showData({ cluster, stats }) {
       [
         "Replicas repaired",
         count(stats?.repairs) +
-          (stats?.keys_repaired > 0 ? `, ${count(stats.keys_repaired)} keys` : ""),
+          (stats?.keys_repaired > 0 ? `, ${counted(stats.keys_repaired, "key")}` : ""),
       ],
     );
   }
-  if (cluster?.partitions > 1) {
-    const isKnown = lag && cluster.in_touch;
-    pairs.unshift(["Replicas", isKnown ? behind.join("; ") || "in sync" : "unknown"]);
-  }
+  if (cluster?.partitions > 1) pairs.unshift(["Replicas", replicaState(status)]);
   fillPairs("data-rows", pairs);
 }
 
@@ -233,7 +248,7 @@ function showSlowCommands({ slow, time_ms }) {
 }
 
 /** @param {Status} status */
-function showFaults({ cluster, nodes }) {
+function showFaults({ cluster, health, nodes }) {
   const faults = cluster?.faults ?? [];
   document.body.dataset.faults = faults.length > 0 ? "on" : "off";
   $("alarm").hidden = faults.length === 0;
@@ -243,12 +258,24 @@ function showFaults({ cluster, nodes }) {
   );
   $("clear").hidden = !cluster?.may_fault;
   $("fault").hidden = !cluster?.may_fault;
-  const others = [{ number: "ALL", id: "all others" }, ...nodes.filter((node) => !node.is_self)];
-  fill($("with"), "choice", others, (node, row) => {
+  const mayBeInjected = cluster?.may_fault && health !== "healthy" && faults.length === 0;
+  showLinks("faults-elsewhere", mayBeInjected ? nodes : []);
+  offerFaultTargets(nodes.filter((node) => !node.is_self));
+}
+
+/** The chosen node stays chosen, also after it has left. @param {NodeStatus[]} others */
+function offerFaultTargets(others) {
+  const chosen = { number: $("with").value || "ALL", id: $("with").selectedOptions[0]?.dataset.id };
+  const targets = [{ number: "ALL", id: "all others" }, ...others];
+  if (!targets.some(({ number }) => String(number) === chosen.number)) targets.push(chosen);
+  fill($("with"), "choice", targets, (node, row) => {
     row.value = String(node.number);
-    row.textContent = visible(node.id, 40);
+    row.dataset.id = node.id;
+    put(row, visible(node.id, 40) + (node === chosen ? " (has left)" : ""));
     return {};
   });
+  if ($("with").value !== chosen.number) $("with").value = chosen.number;
+  for (const button of $("fault-buttons").children) button.disabled = targets.includes(chosen);
 }
 
 /** @param {Status} status */
@@ -259,10 +286,9 @@ function show(status) {
   for (const element of document.querySelectorAll(".self")) put(element, self);
   const name = status.cluster?.name ?? "quoris"; // that is what clusters are called by default
   put($("cluster-name"), name === "quoris" ? "" : visible(name, 40));
-  put(
-    $("source"),
-    `as seen by ${self}, ${visible(status.version, 20)}, up for ${seconds(status.uptime_s)}`,
-  );
+  const user = status.user ? ` · logged in as ${visible(status.user, 40)}` : "";
+  const uptime = seconds(status.uptime_s);
+  put($("source"), `as seen by ${self}, ${visible(status.version, 20)}, up for ${uptime}${user}`);
   showVerdict(diagnose(status, { earlier: known.past[0] }));
   for (const part of [
     showNodes,
@@ -315,14 +341,38 @@ function hear(status) {
 /** @type {EventSource | null} */
 let source = null;
 let asked_ms = 0; // when a connection or an answer was last asked for
+let attempt = 0; // grows when a connection is given up
 
-/** A browser tries again by itself only after some kinds of failure; this does after all. */
-function listen() {
+function hangUp() {
   source?.close();
+  source = null;
+  attempt += 1;
+}
+
+function listenSoon() {
+  hangUp();
+  const mine = attempt;
+  setTimeout(() => mine === attempt && listen(), RETRY_MS);
+}
+
+/**
+ * Asks before it opens the stream, because a stream doesn't tell why it is refused, and makes the
+ * browser prompt for a password. A browser reopens a stream only after some kinds of failure.
+ */
+async function listen() {
+  hangUp();
+  const mine = attempt;
   asked_ms = Date.now();
-  const mine = new EventSource("admin/events");
-  source = mine;
-  mine.onmessage = (event) => {
+  const failure = await ask("admin/status").then(
+    () => "",
+    (error) => error.message,
+  );
+  if (mine !== attempt) return;
+  known.refusal = failure === SILENCE ? "" : failure;
+  if (isLoggedOut()) return; // until SILENT_MS have passed, because failed logins are logged
+  if (failure) return listenSoon();
+  source = new EventSource("admin/events");
+  source.onmessage = (event) => {
     try {
       hear(JSON.parse(event.data));
     } catch (error) {
@@ -330,22 +380,7 @@ function listen() {
       throw error;
     }
   };
-  mine.onerror = async () => {
-    const isRefused = mine.readyState === EventSource.CLOSED;
-    mine.close();
-    known.refusal = isRefused ? await askWhyNot() : "";
-    if (mine === source) setTimeout(() => mine === source && listen(), RETRY_MS);
-  };
-}
-
-/** What the node says against a request; nothing if it says nothing. */
-async function askWhyNot() {
-  try {
-    await ask("admin/status");
-    return "";
-  } catch (error) {
-    return error.message === SILENCE ? "" : error.message;
-  }
+  source.onerror = listenSoon;
 }
 
 /** For its title, which is still seen. */
@@ -357,16 +392,18 @@ function askNowAndThen() {
 
 // Browsers allow six connections to a server, and each page that listens takes one for itself.
 document.addEventListener("visibilitychange", () => {
-  source?.close();
-  source = null;
+  hangUp();
   if (document.hidden) return;
   shown_ms = Date.now();
   listen();
 });
 
+$("login").querySelector("button").addEventListener("click", () => location.reload());
+
 listen();
 setInterval(() => {
   showAge();
+  showAges();
   if (document.hidden) askNowAndThen();
   else if (Date.now() - Math.max(known.heard_ms, asked_ms) > SILENT_MS) listen();
 }, 1000);

@@ -14,9 +14,10 @@
 const SCAN_MS = 3000;
 
 class Pager {
-  /** @param {HTMLElement} root has a .page, a .caption, and the buttons Previous and Next */
+  /** @param {HTMLElement} root has a .page, a .caption, an .age, and Previous and Next buttons */
   constructor(root) {
     this.root = root;
+    this.age = /** @type {Element} */ (root.querySelector(".age"));
     const buttons = root.querySelectorAll(".pager button");
     this.previous = buttons[0];
     this.next = buttons[1];
@@ -29,13 +30,15 @@ class Pager {
   }
 
   /**
-   * `starts` has the first item of each page up to the present one.
+   * `starts` has the first item of each page up to the present one. `loads` has the first item,
+   * the cursor and the time of each load.
    * @param {any} listing
    */
   static newWalk(listing) {
     return {
       listing: /** @type {Listing} */ (listing),
       items: /** @type {any[]} */ ([]),
+      loads: /** @type {{first: number, cursor: any, ms: number}[]} */ ([]),
       cursor: /** @type {any} */ (null),
       isComplete: false,
       starts: [0],
@@ -50,6 +53,7 @@ class Pager {
   clear(text) {
     this.walk = Pager.newWalk(null);
     this.showState(text, { hasPage: false });
+    stamp(this.age, 0);
   }
 
   /** @param {Listing} listing */
@@ -81,12 +85,29 @@ class Pager {
     const isFirst = walk.items.length === 0;
     while (walk === this.walk && !walk.isComplete && walk.items.length <= wanted) {
       const { items, cursor } = await walk.listing.load(walk.cursor);
+      if (items.length > 0 || walk.loads.length === 0) {
+        walk.loads.push({ first: walk.items.length, cursor: walk.cursor, ms: Date.now() });
+      }
       Object.assign(walk, { items: walk.items.concat(items), cursor, isComplete: cursor === null });
       if (Date.now() > deadline) break;
     }
     const { order } = walk.listing;
     // A sorted part of a scan would look as if the items between its own did not exist.
-    if (order && isFirst && walk.isComplete) walk.items.sort(order);
+    if (!order || !isFirst || !walk.isComplete) return;
+    walk.items.sort(order);
+    walk.loads.splice(1);
+  }
+
+  /**
+   * Drops the items from `first` on if a load began there, so that they are read again.
+   * @param {number} first
+   */
+  rewindTo(first) {
+    const walk = this.walk;
+    const index = walk.loads.findIndex((load) => load.first === first);
+    if (index < 0) return;
+    const [{ cursor }] = walk.loads.splice(index);
+    Object.assign(walk, { items: walk.items.slice(0, first), cursor, isComplete: false });
   }
 
   /** @param {number[]} starts */
@@ -94,6 +115,7 @@ class Pager {
     const walk = this.walk;
     const first = starts[starts.length - 1];
     this.showState("Loading …", {});
+    if (starts.length !== walk.starts.length) this.rewindTo(first);
     try {
       await this.loadBeyond(first + walk.listing.size);
       const items = walk.items.slice(first, first + walk.listing.size);
@@ -106,7 +128,9 @@ class Pager {
         hasPrevious: starts.length > 1,
         hasNext: !walk.isComplete || walk.end < walk.items.length,
       });
-      this.root.querySelector(".page")?.scrollTo(0, 0);
+      const [oldest] = walk.loads.filter((load) => load.first <= first).slice(-1);
+      stamp(this.age, oldest.ms);
+      /** @type {Element} */ (this.root.querySelector(".page")).scrollTo(0, 0);
     } catch (error) {
       if (walk === this.walk) this.clear(messageOf(error));
     }

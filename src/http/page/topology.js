@@ -9,22 +9,13 @@ const LAG_POLL_MS = 2000;
 const LAG_WARNING_MS = 1000;
 
 /** Only the primary has the lag in STATUS. On other nodes, EXPLAIN asks the replicas. */
-const explainedLag = { replicas: /** @type {Lag[]} */ ([]), due_ms: 0 };
-
-async function fetchLag() {
-  explainedLag.due_ms = Infinity;
-  try {
-    /** @type {{replicas: Record<string, any>[]}} */
-    const { replicas } = await query(["EXPLAIN", ""], {});
-    explainedLag.replicas = replicas
-      .filter((replica) => replica.answered)
-      .map((each) => ({ node: each.name, changes: each.lag, in_sync: each["in-sync"] === 1 }));
-  } catch (error) {
-    explainedLag.replicas = [];
-    if (messageOf(error).startsWith("NOPERM ")) return; // retries would fill the ACL log
-  }
-  explainedLag.due_ms = Date.now() + LAG_POLL_MS;
-}
+const explainedLag = new Poll(LAG_POLL_MS, async () => {
+  /** @type {{replicas: Record<string, any>[]}} */
+  const { replicas } = await query(["EXPLAIN", ""], {});
+  return replicas
+    .filter((replica) => replica.answered)
+    .map((each) => ({ node: each.name, changes: each.lag, in_sync: each["in-sync"] === 1 }));
+});
 
 /**
  * @param {Status} status
@@ -32,11 +23,8 @@ async function fetchLag() {
  */
 function replicaLags({ cluster, nodes, stats }) {
   const isPrimary = nodes.some((/** @type {NodeStatus} */ node) => node.is_self && node.primaries);
-  // In a simulation, the request would become part of the run.
-  const mayAsk = !isPrimary && cluster.in_touch && !simulation;
-  if (!mayAsk || document.hidden || $("overview").hidden) explainedLag.replicas = [];
-  else if (Date.now() >= explainedLag.due_ms) fetchLag();
-  return isPrimary ? stats.lag : explainedLag.replicas;
+  if (!cluster.in_touch) return [];
+  return isPrimary ? stats.lag : explainedLag.read(true) || [];
 }
 
 /**
@@ -49,7 +37,7 @@ function lagFinding(lag) {
   const { changes, ms = 0 } = lag;
   if (changes === 0) return good("in sync");
   const age = ms > 0 ? ` (${time(ms * 1000)})` : "";
-  const text = `${count(changes)} change${changes === 1 ? "" : "s"} behind${age}`;
+  const text = `${counted(changes, "change")} behind${age}`;
   return ms < LAG_WARNING_MS ? good(text) : warn(text);
 }
 

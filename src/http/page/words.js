@@ -49,6 +49,13 @@ function count(value) {
   return scaled(value, 1000, ["", " k", " M", " G", " T"]);
 }
 
+/**
+ * "1 key", "2 keys".
+ * @param {number} value
+ * @param {string} noun
+ */
+const counted = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+
 /** @param {number | null | undefined} value */
 function bytes(value) {
   return Number.isFinite(value) ? scaled(value, 1024, [" B", " kB", " MB", " GB", " TB"]) : UNKNOWN;
@@ -67,6 +74,9 @@ function time(us) {
 
 /** @param {number | null | undefined} seconds */
 const seconds = (seconds) => time(Number.isFinite(seconds) ? seconds * 1e6 : null);
+
+/** @param {number} ms since 1970 */
+const clockTime = (ms) => new Date(ms).toLocaleTimeString("en-GB");
 
 /**
  * "a", "a and b", "a, b and c", "a, b and 7 others".

@@ -51,7 +51,8 @@ def figures(second: float, nodes: list[Status]) -> Status:
             "disk": {"available": 9000 * MB, "snapshots": 1200 * MB, "log": 336 * MB,
                      "retained": 0, "backlog": 512 * MB},
             "log": {"appendonly": True, "fsync": "everysec", "last_write_ok": True,
-                    "last_snapshot_ok": True}}
+                    "last_snapshot_ok": True, "fsyncs": int(second * 1000),
+                    "fsync_total_us": int(second * 1000) * 850}}
 
 
 def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: int = 2,
@@ -105,7 +106,8 @@ def recorded(status: Status) -> Status:
     failure = [float(358 <= step < 361) for step in range(720)]
     samples = {"time_ms": [now_ms - 5000 * (719 - step) for step in range(720)],
                "ops_per_s": [8200 * wave for wave in waves],
-               "cluster_ops_per_s": [24_600 * wave for wave in waves],
+               "client_ops_per_s": [6100 * wave for wave in waves],
+               "fsync_us": [850] * 720,
                "errors_per_s": [40 * failed for failed in failure],
                "p50_us": [61] * 720, "p99_us": [340 + 2000 * failed for failed in failure],
                "memory": [(740 + step / 10) * MB for step in range(720)],
@@ -137,6 +139,7 @@ def unsplit(second: float) -> Status:
     status["followers"] = [{"address": address, "state": "online", "silent_s": 0, "lag_bytes": lag}
                            for address, lag in (("10.1.0.1:6379", 0), ("10.0.0.9:0", 2048))]
     status["followers"][0]["name"] = "west"
+    status["followers"][1]["remote_lag_s"] = 40
     return judged(status, "notice", "the replicas on node3 are 1400 ms behind")
 
 
@@ -278,7 +281,8 @@ def standby(second: float) -> Status:
     """It lags behind its source, and has followers of its own."""
     source = {"address": "10.1.0.1:6379", "state": "connected", "problem": "",
               "needs_operator": False, "lag_ms": 42_000}
-    followers = [{"address": "10.0.0.9:0", "state": "online", "silent_s": 30, "lag_bytes": 3 * MB},
+    followers = [{"address": "10.0.0.9:0", "state": "online", "silent_s": 30, "lag_bytes": 3 * MB,
+                  "remote_lag_s": 150},
                  {"address": "10.0.0.8:6379", "state": "send_bulk", "silent_s": 0,
                   "lag_bytes": None}]
     status = cluster(second, [node(1), node(2), node(3)], places=[[1, 2, 3]])

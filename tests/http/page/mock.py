@@ -8,7 +8,6 @@ import json
 import os
 import sys
 import time
-import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
@@ -72,7 +71,7 @@ class Mock(BaseHTTPRequestHandler):
         self.wfile.write(data)
 
     def do_GET(self) -> None:
-        path, _, query = self.path.partition("?")
+        path = self.path.partition("?")[0]
         name, _, rest = path.strip("/").partition("/")
         if name == "":
             links = "".join(f'<li><a href="/{each}/">{each}</a>' for each in HISTORIES)
@@ -90,10 +89,6 @@ class Mock(BaseHTTPRequestHandler):
             self.answer(200, "application/json", json.dumps(self.status(name)))
         elif name in HISTORIES and rest == "admin/events":
             self.send_events(name)
-        elif name in HISTORIES and rest == "keys":
-            (key,) = urllib.parse.parse_qs(query, keep_blank_values=True)["explain"]
-            told = {"result": explained(self.status(name), key)}
-            self.answer(200, "application/json", json.dumps(told))
         else:
             self.answer(404, "application/json",
                         '{"error": {"code": "ERR", "message": "nothing is here"}}')
@@ -117,24 +112,28 @@ class Mock(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         name = self.path.strip("/").partition("/")[0]
-        words = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        told = ([{"result": self.result(name, words)} for words in body]
+                if isinstance(body[0], list) else {"result": self.result(name, body)})
+        self.answer(200, "application/json", json.dumps(told))
+
+    def result(self, name: str, words: list[Any]) -> Any:
+        status = self.status(name)
+        if words[0] == "EXPLAIN":
+            return explained(status, words[1])
         if words[0] == "HOTKEYS":
             keys = [{"key": hot["key"], "reads-per-minute": 60 * hot["per_s"],
-                     "writes-per-minute": 0} for hot in self.status(name)["hot"]]
-            found = {"keys": keys, "silent-nodes": []}
-            self.answer(200, "application/json", json.dumps({"result": found}))
-            return
+                     "writes-per-minute": 0} for hot in status["hot"]]
+            return {"keys": keys, "silent-nodes": []}
         if words == ["STATUS", "DISKS"]:
-            status = self.status(name)
             disk = (status.get("stats") or {}).get("disk")
-            disks = {"nodes": [{"id": node["id"], "disk": disk} for node in status["nodes"]]}
-            self.answer(200, "application/json", json.dumps({"result": json.dumps(disks)}))
-            return
-        if words[1] == "CLEAR":
-            self.faults[name] = []
-        else:
-            self.faults[name] = [*self.faults.get(name, []), " ".join(words[1:])]
-        self.answer(200, "application/json", '{"result": "OK"}')
+            return json.dumps({"nodes": [{"id": node["id"], "disk": disk}
+                                         for node in status["nodes"]]})
+        if words == ["STATUS", "KEYS"]:
+            return json.dumps({"complete": True, "databases": [{"number": 0, "keys": 1_204_000}]})
+        rules = [*self.faults.get(name, []), " ".join(words[1:])]
+        self.faults[name] = [] if words[1] == "CLEAR" else rules
+        return "OK"
 
 
 def serve(port: int = 0) -> ThreadingHTTPServer:
