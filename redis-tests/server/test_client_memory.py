@@ -117,6 +117,18 @@ class OneNode(Checks, unittest.TestCase):
             self.assertLess(charged, LIMIT)
         self.expect(self.node, "disconnected", "subscribe")
 
+    def test_a_killed_client_leaves_no_send_queue_behind(self):
+        killed = self.connect(self.node)
+        killed_id = killed.call("CLIENT", "ID")
+        killed.send_raw(encode(("GET", "page")) * 150 + encode(("RPUSH", "done", 1)))
+        self.client.call("BLPOP", "done", 0)
+        self.client.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 8mb 0 0")
+        self.connect(self.node, "SUBSCRIBE", "news")
+        while self.client.call("PUBLISH", "news", PAGE) > 0:
+            pass
+        self.assertEqual(self.client.call("CLIENT", "KILL", "ID", killed_id), 1)
+        wait_until(lambda: send_queue_bytes(self.node.port) == 0, "the connections are reset")
+
     def test_an_http_body_that_does_not_fit_is_refused(self):
         connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=30)
         self.addCleanup(connection.close)
