@@ -359,6 +359,39 @@ class Sharded(AnyLayout, MovingTest, Ends):
 class Unsplit(AnyLayout, MovingTest, Ends):
     """The default cluster, which starts with one partition."""
 
+    def block_at_each(self, cluster, pushers):
+        """Each node gets a list's worker, a stream's reader and its consumer for each pusher."""
+        workers = []
+        for node, pusher in itertools.product(cluster.nodes, pushers):
+            key = f"{node.name}:{pusher.name}"
+            node.call("DEL", f"stream:{key}")
+            node.call("XGROUP", "CREATE", f"stream:{key}", "g", 0, "MKSTREAM")
+            for words in (("BLPOP", f"list:{key}", 0),
+                          ("XREAD", "BLOCK", 0, "STREAMS", f"stream:{key}", 0),
+                          ("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", f"stream:{key}",
+                           ">")):
+                workers.append(self.enterContext(node.client()))
+                workers[-1].send(*words)
+        cluster.wait(lambda: sum(int(node.info("clients")["blocked_clients"])
+                                 for node in cluster.nodes) == len(workers), "all block", JOIN_S)
+        return workers
+
+    def test_a_push_at_either_release_wakes_the_clients_of_both(self):
+        cluster = self.older_cluster(3)
+        older, first, second = cluster.primary_first()
+        self.restart_as(cluster, first, QUORIS)
+        self.restart_as(cluster, second, QUORIS)
+        for is_primary_older in (True, False):
+            if not is_primary_older:
+                self.restart_as(cluster, older, self.older)
+            self.assertEqual(cluster.sequencer() is older, is_primary_older)
+            workers = self.block_at_each(cluster, (older, first))
+            for node, pusher in itertools.product(cluster.nodes, (older, first)):
+                pusher.call("RPUSH", f"list:{node.name}:{pusher.name}", "job")
+                pusher.call("XADD", f"stream:{node.name}:{pusher.name}", "*", "a", "job")
+            for worker in workers:
+                self.assertIn("b'job'", repr(worker.read().plain()))
+
     def test_status_judges_a_mixed_cluster_through_either_release(self):
         def status(node):
             return subprocess.run([QUORIS, "status", node.address], capture_output=True, text=True,
