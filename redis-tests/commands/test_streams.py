@@ -2,14 +2,19 @@
 
 What the commands answer: cases/streams.txt, on a node alone and on three."""
 
+import re
+import time
 import unittest
 
 from support.cluster import RETURN_S, SHARDED, ClusterTest
 from support.datasets.contents import stream_contents
-from support.harness import quoris_is_oracle, start_quoris
+from support.harness import quoris_is_oracle, start_quoris, wait_until
 
 JOBS = 300
 WORKERS = 5  # at each node
+CLAIM_POLLS_PER_TICK = 256
+TICKS_PER_S = 10
+HOUR_MS = 3_600_000
 
 
 def setUpModule():
@@ -108,6 +113,40 @@ class Streams(ClusterTest):
         self.addCleanup(alone.stop)
         self.share_jobs([alone])
         self.share_jobs(self.started().nodes)
+
+    def block_with_claim(self, node):
+        """Returns a client, a blocked worker and its streams. The last has a pending entry."""
+        keys = [f"{{claimed}}{node.port}:{number}" for number in range(4 * CLAIM_POLLS_PER_TICK)]
+        client, worker = self.enterContext(node.client()), self.enterContext(node.client())
+        client.pipeline([("XGROUP", "CREATE", key, "g", 0, "MKSTREAM") for key in keys])
+        client.call("XADD", keys[-1], "1-1", "a", "b")
+        client.call("XREADGROUP", "GROUP", "g", "gone", "STREAMS", keys[-1], ">")
+        worker.send("XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "CLAIM", HOUR_MS, "STREAMS", *keys,
+                    *[">"] * len(keys))
+        wait_until(lambda: b"blocked_clients:1" in client.call("INFO", "clients"), "it blocks", 30)
+        return client, worker, keys
+
+    def test_a_worker_claims_from_any_of_its_many_streams(self):
+        alone = start_quoris()
+        self.addCleanup(alone.stop)
+        for node in (alone, *self.started().primary_first("claimed")[:2]):
+            client, worker, keys = self.block_with_claim(node)
+            client.call("XCLAIM", keys[-1], "g", "gone", 0, "1-1", "IDLE", HOUR_MS - 200)
+            self.assertEqual(worker.read().plain()[0][0], keys[-1].encode())
+
+    def test_a_tick_polls_only_some_streams_of_a_worker_with_claim(self):
+        alone = start_quoris()
+        self.addCleanup(alone.stop)
+        client, _, _ = self.block_with_claim(alone)
+
+        def polls():  # each looks its stream up twice
+            return int(re.search(rb"keyspace_hits:(\d+)", client.call("INFO", "stats"))[1]) // 2
+
+        began, before = time.monotonic(), polls()
+        wait_until(lambda: polls() >= before + 8 * CLAIM_POLLS_PER_TICK, "they are polled", 30)
+        polled = polls() - before
+        ticks_max = (time.monotonic() - began) * TICKS_PER_S + 2
+        self.assertLessEqual(polled, ticks_max * CLAIM_POLLS_PER_TICK)
 
     def test_counts_at_their_limit(self):
         alone = start_quoris()

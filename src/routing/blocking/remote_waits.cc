@@ -118,7 +118,6 @@ void RemoteWaits::block(Session& session, Waiter waiter, const BlockingAnswer& a
   update_listener();
   if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
   begin_polls(waits_.at(id), must_poll);
-  if (!queue.claim.empty()) claimers_.insert(id);
   schedule_claim_poll();
   for (const std::string& key : for_queue) wake_queue(key, queue);
 }
@@ -268,7 +267,6 @@ void RemoteWaits::forget(SessionId id) {
   Waiter waiter = waits_.take(id);
   if (lost_pops_.erase(id) > 0) waiter.on_reply(std::move(waiter.reply));
   held_.erase(id);
-  claimers_.erase(id);
   if (waiter.pool != nullptr) pools_.unblock(*waiter.pool);
   if (waiter.is_reader()) return;
   if (const auto group = groups_.find(waiter.queue.group); group != groups_.end()) {

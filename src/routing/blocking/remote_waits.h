@@ -121,7 +121,7 @@ class RemoteWaits final : public store::KeyWaiters {
     tables.add("blocked_keys", waits_.index().queues().size());
     tables.add("blocked_groups", groups_.size());
     tables.add("polled_keys", watched_.size() + unconfirmed_.size() + polls_.size());
-    tables.add("blocked_claims", claimers_.size());
+    tables.add("blocked_claims", waits_.claimers());
     tables.add("wait_registrations", registrations_.size());
     tables.add("turn_queues", arbiter_.size());  // a released name
     reporter_.report_tables(tables);
@@ -234,7 +234,6 @@ class RemoteWaits final : public store::KeyWaiters {
   std::set<WaitKey, WaitKeyOrder> unconfirmed_;  // the keys to poll at the next check
   PollQueue polls_;
   std::set<SessionId> held_;       // from retry_later()
-  std::set<SessionId> claimers_;   // the clients in XREADGROUP with CLAIM
   std::set<SessionId> lost_pops_;  // the clients whose waiters have `on_reply`
   // The newest ticket at the last poll_all(), which misses the clients that have not blocked yet.
   uint64_t doubted_ticket_ = 0;

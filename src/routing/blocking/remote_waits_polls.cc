@@ -153,14 +153,11 @@ void RemoteWaits::send_polls() {
 }
 
 void RemoteWaits::schedule_claim_poll() {
-  if (claimers_.empty() || std::exchange(is_claim_poll_scheduled_, true)) return;
+  if (waits_.claimers() == 0 || std::exchange(is_claim_poll_scheduled_, true)) return;
   static_cast<void>(runtime_.env().timers.schedule(member::timing().claim_poll_interval_us, [this] {
     is_claim_poll_scheduled_ = false;
     std::set<WaitKeyView, WaitKeyOrder> keys;
-    for (const SessionId id : claimers_) {
-      for (const auto& queue : waits_.at(id).queues)
-        keys.insert({queue->first.db, queue->first.name, queue->first.type});
-    }
+    waits_.rotate_claim_polls([&keys](WaitKeyView key) { keys.insert(key); });
     for (const WaitKeyView key : keys) poll(key, true);
     schedule_claim_poll();
   }));

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -87,6 +88,7 @@ class WaitTable {
     const SessionId id = session.id();
     Wait& wait = waits_.emplace(id, std::move(added)).first->second;
     wait.prepare();
+    if (!wait.again.claim().empty()) claimers_.insert(id);
     wait.queues.reserve(wait.positions.size());
     size_t bytes = sizeof(Wait) + wait.memory();
     for (const uint32_t position : wait.positions) {
@@ -105,6 +107,7 @@ class WaitTable {
 
   Wait take(SessionId id) {
     Wait wait = std::move(waits_.extract(id).mapped());
+    claimers_.erase(id);
     for (const auto& queue : std::exchange(wait.queues, {})) index_.remove(queue, wait.ticket);
     return wait;
   }
@@ -130,9 +133,37 @@ class WaitTable {
 
   [[nodiscard]] const WaitIndex& index() const { return index_; }
 
+  // The number of clients in XREADGROUP with CLAIM.
+  [[nodiscard]] size_t claimers() const { return claimers_.size(); }
+
+  // Visits the streams in which this tick looks for entries that have become idle. A client with
+  // more streams than its share has them visited in rotation, so the cost does not grow with their
+  // number. REQUIRES: `visit` ends no wait.
+  template <class Visit>
+  void rotate_claim_polls(const Visit& visit) {
+    if (claimers_.empty()) return;
+    const size_t share = std::max(kClaimPollsPerTick / claimers_.size(), kClaimPollsPerClientMin);
+    for (const SessionId id : claimers_) {
+      const auto& queues = waits_.at(id).queues;
+      // Clients that await the same streams begin at different ones.
+      const size_t first = queues.size() > share ? claim_offset_ + raw(id) * share : 0;
+      for (size_t i = 0; i < std::min(share, queues.size()); ++i) {
+        const WaitKey& key = queues[(first + i) % queues.size()]->first;
+        visit(WaitKeyView{key.db, key.name, key.type});
+      }
+    }
+    claim_offset_ += share;
+  }
+
  private:
+  // A poll runs a command. With more, idle entries are claimed sooner, but a tick takes longer.
+  static constexpr size_t kClaimPollsPerTick = 256;
+  static constexpr size_t kClaimPollsPerClientMin = 4;
+
   std::map<SessionId, Wait> waits_;
   WaitIndex index_;
+  std::set<SessionId> claimers_;
+  size_t claim_offset_ = 0;
 };
 
 }  // namespace quoris::server

@@ -22,7 +22,6 @@ void Waiting::add(Session& session, const command::Command& command,
                .positions = awaited_positions(request, arguments),
                .again = WaitAgain::of(request)};
   QUORIS_ASSERT(wait.positions.size() >= request.keys.size());
-  if (!wait.again.claim().empty()) claimers_.insert(session.id());
   waiters_.block(*this, connections_.clients(), session, {std::move(wait)}, request.timeout_ms);
 }
 
@@ -30,10 +29,7 @@ void Waiting::note_spent(const Session& session, uint64_t nanoseconds) {
   if (waiters_.all().contains(session.id())) waiters_.at(session.id()).spent_ns = nanoseconds;
 }
 
-void Waiting::forget(SessionId id) {
-  waiters_.take(id);
-  claimers_.erase(id);
-}
+void Waiting::forget(SessionId id) { waiters_.take(id); }
 
 void Waiting::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason) {
   if (reason == UnblockReason::ready) return;  // the command has written its reply
@@ -106,13 +102,10 @@ void Waiting::serve() {
 }
 
 void Waiting::retry_claims() {
-  if (claimers_.empty()) return;
-  for (const SessionId id : claimers_) {
-    const Waiter& waiter = waiters_.at(id);
-    for (const std::string& name : waiter.again.keys) {
-      mark_ready({.db = waiter.db, .name = name, .type = waiter.type});
-    }
-  }
+  if (waiters_.claimers() == 0) return;
+  waiters_.rotate_claim_polls([this](WaitKeyView key) {
+    mark_ready({.db = key.db, .name = std::string(key.name), .type = key.type});
+  });
   serve();
 }
 

@@ -83,7 +83,7 @@ class Waiting final : public store::KeyWaiters {
   void report_tables(TableSizes& tables) const {
     tables.add("blocked_commands", waiters_.all().size());
     tables.add("blocked_keys", waiters_.index().queues().size());
-    tables.add("blocked_claims", claimers_.size());
+    tables.add("blocked_claims", waiters_.claimers());
   }
 
  private:
@@ -104,8 +104,7 @@ class Waiting final : public store::KeyWaiters {
   Connections& connections_;
   Exec& exec_;
   WaitTable<Waiter> waiters_;
-  std::set<SessionId> claimers_;  // the waiters with CLAIM
-  std::deque<WaitKey> ready_;     // filled and not served yet; each key once
+  std::deque<WaitKey> ready_;  // filled and not served yet; each key once
   std::set<WaitKey, WaitKeyOrder> is_ready_;
   std::function<void(const WaitKey&)> delegate_;
   uint64_t next_ticket_ = 1;
