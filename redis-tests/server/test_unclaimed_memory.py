@@ -19,7 +19,7 @@ from support.generators.command_samples import FILLERS, table_commands
 from support.generators.growth import POOL, Repetition, key_commands
 from support.harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
 from support.releases import start_release
-from support.resp import encode
+from support.resp import Closed, encode
 
 KIB = 2**10
 LIMIT = ("--memory-limit", "48mb")
@@ -29,6 +29,7 @@ COMMANDS_PER_CONNECTION = 10
 TRIALS_PER_SITE = 100
 SETTLE_S = 30
 POOLED_READERS = 256
+ROOM_FOR_POOLS_BYTES = 8 * KIB * KIB
 POOLED_REPLY = """
 local items, item = {}, string.rep('x', 4000)
 for i = 1, 600 do items[i] = item end
@@ -131,6 +132,8 @@ class Site:
         self.reset(draw.group)
         with Talker(self.nodes[-1], setup) as client:
             self.repeat(client, draw, range(BATCH))  # for what is allocated once
+            if books(self.client)[2] > -ROOM_FOR_POOLS_BYTES:
+                self.reset(draw.group)
             with self.claiming_growth():
                 self.repeat(client, draw, range(BATCH, POOL))
 
@@ -163,11 +166,23 @@ class Site:
                 if self.client.ask(*words(f"{number:0{size}}")).is_error:
                     break
 
+    def evicted_clients(self):
+        stats = self.observers[-1].call("INFO", "stats")
+        return int(re.search(rb"evicted_clients:(\d+)", stats)[1])
+
     def check_full_node(self, draw, setup):
         self.reset(draw.group)
         self.fill()
-        with Talker(self.nodes[-1], setup) as client:
-            self.repeat(client, draw, range(POOL))
+        batches = (range(first, first + BATCH) for first in range(0, POOL, BATCH))
+        for batch in batches:
+            evicted = self.evicted_clients()
+            try:
+                with Talker(self.nodes[-1], setup) as client:
+                    for numbers in itertools.chain([batch], batches):
+                        self.repeat(client, draw, numbers)
+            except (Closed, ConnectionError):
+                # A full node sheds a client with many replies or subscriptions.
+                assert self.evicted_clients() > evicted, "a connection was closed without a reason"
         excess = books(self.client)[2]
         assert excess <= EXCESS_BYTES, f"the data is {excess} bytes above its highest limit"
 
@@ -199,7 +214,8 @@ class Talker:
         tail = b""
         while self.END not in tail:
             received = self.client.socket.recv(1 << 18)
-            assert received, "the connection was closed"
+            if not received:
+                raise Closed("before the last reply")
             tail = tail[-len(self.END):] + received
 
 
