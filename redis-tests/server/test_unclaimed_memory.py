@@ -29,7 +29,7 @@ COMMANDS_PER_CONNECTION = 10
 TRIALS_PER_SITE = 100
 SETTLE_S = 30
 POOLED_READERS = 256
-ROOM_FOR_POOLS_BYTES = 8 * KIB * KIB
+WARM_UP_BYTES_MAX = 2 * KIB * KIB  # more may leave no room to fill the pools
 POOLED_REPLY = """
 local items, item = {}, string.rep('x', 4000)
 for i = 1, 600 do items[i] = item end
@@ -131,8 +131,9 @@ class Site:
     def check_commands(self, draw, setup):
         self.reset(draw.group)
         with Talker(self.nodes[-1], setup) as client:
+            before = books(self.client)[2]
             self.repeat(client, draw, range(BATCH))  # for what is allocated once
-            if books(self.client)[2] > -ROOM_FOR_POOLS_BYTES:
+            if books(self.client)[2] > before + WARM_UP_BYTES_MAX:
                 self.reset(draw.group)
             with self.claiming_growth():
                 self.repeat(client, draw, range(BATCH, POOL))
@@ -236,6 +237,17 @@ class Growth(unittest.TestCase):
                                         ("get", ("key",), TRACKING)):
                 with self.subTest(name):
                     site.trial(Repetition(*commands[name], varied), setup)
+
+    def test_the_parsed_catalog_of_indexes(self):
+        with contextlib.ExitStack() as stack:
+            site = Site(stack, 1)
+            site.client.call("FT.CREATE", "first", "SCHEMA", "f", "TAG")
+            with site.claiming_growth():
+                site.client.call("FT.CREATE", "second", "STOPWORDS", 10_000, *range(10_000),
+                                 "SCHEMA", "f", "TEXT")
+            with site.claiming_growth():
+                site.client.pipeline([("FT.ALIASADD", f"{number:0200}", "first")
+                                      for number in range(600)])
 
     def drawn_trials(self, numbers):
         """Runs trials on one site, until the next needs another. Every fourth site is a cluster."""

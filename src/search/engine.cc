@@ -9,8 +9,33 @@
 namespace quoris::search {
 namespace {
 
+// Estimates the parsed form, which can be many times as large as the stored bytes.
+size_t parsed_memory(const Catalog& catalog) {
+  constexpr size_t kMapNodeBytes = 96;
+  constexpr size_t kCopiesOfText = 2;  // parsed and encoded
+  size_t bytes = 0;
+  const auto add_words = [&bytes](const std::vector<std::string>& words) {
+    for (const std::string& word : words)
+      bytes += sizeof(std::string) + kCopiesOfText * word.size();
+  };
+  for (const auto& [alias, index] : catalog.aliases()) {
+    bytes += kMapNodeBytes + alias.size() + index.size();
+  }
+  for (const auto& [name, schema] : catalog.indexes()) {
+    bytes += kCopiesOfText * (kMapNodeBytes + 2 * name.size()) + sizeof(Schema);
+    add_words(schema->prefixes);
+    add_words(schema->stop_terms);
+    if (schema->stop_words) add_words(*schema->stop_words);
+    for (const Field& field : schema->fields) {
+      bytes += sizeof field + kCopiesOfText * (field.identifier.size() + field.name.size());
+    }
+  }
+  return bytes;
+}
+
 void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
   state.catalog = std::move(catalog);
+  state.catalog_memory.set(parsed_memory(*state.catalog));
   state.indexes.follow(*state.catalog);
   state.marks.set_watching(!state.catalog->indexes().empty());
   state.owner.note_deferred();
@@ -21,6 +46,7 @@ void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
 Engine::Engine(store::Store& store, bool is_partitioned, EngineOwner& owner, Breather* breather)
     : state_(new EngineState{
           .store = store, .is_partitioned = is_partitioned, .owner = owner, .breather = breather}) {
+  store.count_memory_of(state_->catalog_memory);
 }
 
 Engine::~Engine() = default;
@@ -125,6 +151,7 @@ void Engine::tick(int64_t monotonic_ms) {
 
 EngineStatus Engine::status() const {
   EngineStatus all = state_->indexes.status();
+  all.catalog_memory = state_->catalog_memory.value();
   all.marked_keys = state_->marks.size();
   all.is_catalog_damaged = state_->catalog->is_damaged();
   all.cursors = state_->cursors.size();

@@ -103,7 +103,8 @@ struct EngineStatus {
   size_t memory = 0;
   size_t marked_keys = 0;
   size_t cursors = 0;
-  uint64_t builds = 0;  // that have begun since the start
+  uint64_t builds = 0;        // that have begun since the start
+  size_t catalog_memory = 0;  // of the parsed definitions and aliases; not in `memory`
   bool is_catalog_damaged = false;
 };
 

@@ -185,7 +185,8 @@ class MemoryScenario final : public Scenario {
       server::Node* const node = world().machine(i).node();
       if (node == nullptr) continue;
       const search::Engine& engine = node->storage().indexing().engine();
-      size_t sum = engine.status().memory - engine.dead_memory();
+      const search::EngineStatus status = engine.status();
+      size_t sum = status.memory + status.catalog_memory - engine.dead_memory();
       for (const DbIndex db : node->storage().store().created()) {
         sum += node->storage().store().db(db).memory();
       }
