@@ -29,9 +29,10 @@ class ReplyQueue {
   using Position = persistence::LogPosition;
 
   // Slots that a session may have open. It bounds what one connection executes elsewhere to this
-  // many commands in the time that an answer takes: 1024 in 0.5 ms are two million in a second. It
-  // costs up to 64 KiB of parts for such a session.
-  static constexpr size_t kOpenSlotsMax = 1024;
+  // many commands in the time that an answer takes: 3072 in an fsync of 5 ms are 600,000 writes in
+  // a second. It costs up to 192 KiB of parts for such a session, and is less than a lone client's
+  // share of the overload window.
+  static constexpr size_t kOpenSlotsMax = 3072;
 
   // Memory of replies that may wait behind an open slot. More lets a connection go on longer with
   // large replies; what one turn adds comes on top.
@@ -40,8 +41,8 @@ class ReplyQueue {
   // Bytes of unanswered commands at which a session stops. More lets one connection write large
   // values faster over a long round trip, and takes more memory while other nodes are slow.
   static constexpr size_t kChargedMax = 8UL * 1024 * 1024;
-  // Smaller commands need no charge: the number of slots bounds them as well.
-  static constexpr size_t kChargedMin = kChargedMax / kOpenSlotsMax;
+  // Smaller commands need no charge: the number of slots and the overload window bound them.
+  static constexpr size_t kChargedMin = 8UL * 1024;
 
   // Queues that a thread keeps for reuse, and the parts that a kept one has room for, at most. They
   // hold kPooledMax * kPooledParts * sizeof(Part), 1 MiB, after a burst.

@@ -32,8 +32,8 @@ class Runtime;
 
 class Applier final : private InnerClient::Owner {
  public:
-  // More: more memory, and longer turns. Less: nodes of a cluster wait for one another more often.
-  static constexpr size_t kParcelsMax = 1'000;
+  // More: more memory, and longer turns. Less: a full sync waits for more fsyncs and round trips.
+  static constexpr size_t kParcelsMax = 3'000;
   static constexpr size_t kBytesMax = size_t{4} << 20;
 
   struct Events {

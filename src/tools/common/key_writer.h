@@ -23,7 +23,7 @@ namespace quoris::tools {
 class KeyWriter {
  public:
   // Limits on unanswered keys. More takes memory on both sides; less leaves a slow link idle.
-  static constexpr size_t kKeysMax = 2'000;
+  static constexpr size_t kKeysMax = 4'000;
   static constexpr size_t kBytesMax = size_t{4} << 20;
 
   explicit KeyWriter(Client& client) : client_(client) {}

@@ -100,13 +100,27 @@ class CopyRun {
     }
     // Otherwise the sweep copies only what differs.
     if (done && target_.selected_keys() == 0) {
-      done = scan(source_, std::set(databases_), [this](DbIndex db, Names& names) {
-        scanned_ += names.size();
-        return copier_.copy(db, names);
-      });
+      for (const DbIndex db : std::set(databases_)) {
+        if (done) done = copy_database(db);
+      }
       if (done) print_duration("copied", began_us);
     }
     return done ? listen(target_, false) : done;
+  }
+
+  // Each batch ends with a wait for the target's fsync, so it takes several pages of the scan.
+  Status copy_database(DbIndex db) {
+    constexpr size_t kBatchKeysMin = 2'500;
+    Names batch;
+    const auto copy_batch = [&] {
+      scanned_ += batch.size();
+      return copier_.copy(db, std::exchange(batch, {}));
+    };
+    const Status done = scan(source_, {db}, [&](DbIndex /*db*/, Names& names) {
+      for (std::string& name : names) batch.push_back(std::move(name));
+      return batch.size() < kBatchKeysMin ? ok() : copy_batch();
+    });
+    return done ? copy_batch() : done;
   }
 
   Status follow() {

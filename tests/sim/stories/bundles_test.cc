@@ -175,12 +175,12 @@ TEST_CASE("bundles: the split waits for one, and then keeps slots apart", "[sim]
 TEST_CASE("bundles: each command counts against the limit of its connection", "[sim][stories]") {
   Fixture f;
   const Hold& change = f.cluster.hold<data::Change>(kPrimary, kReplicas);
-  for (int i = 0; i < 3; ++i) f.client.send_pipeline(std::vector<std::string>(500, "INCR x"));
+  for (int i = 0; i < 7; ++i) f.client.send_pipeline(std::vector<std::string>(500, "INCR x"));
   CHECK(f.info("open_requests") == server::ReplyQueue::kOpenSlotsMax);
   f.cluster.release(change);
-  CHECK(f.client.replies().ends_with("1499, 1500"));
-  CHECK(f.info("request_bundle_commands") == 1500);
-  CHECK(f.info("request_bundles") < 50);
+  CHECK(f.client.replies().ends_with("3499, 3500"));
+  CHECK(f.info("request_bundle_commands") == 3500);
+  CHECK(f.info("request_bundles") < 115);
 }
 
 TEST_CASE("bundles: only the replicas are asked to confirm their reads", "[sim][stories]") {

@@ -301,12 +301,12 @@ TEST_CASE("segments: each command counts against the limit of its connection", "
   Connection& client = cluster.connect(kPrimaryX);
   Connection& observer = cluster.connect(kPrimaryX);
   const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
-  for (int i = 0; i < 3; ++i) client.send_pipeline(std::vector<std::string>(500, "INCR x"));
+  for (int i = 0; i < 7; ++i) client.send_pipeline(std::vector<std::string>(500, "INCR x"));
   CHECK(observer.info_field("open_requests") == server::ReplyQueue::kOpenSlotsMax);
   cluster.release(change);
-  CHECK(client.replies().ends_with("1499, 1500"));
-  CHECK(observer.info_field("request_segment_commands") == 1500);
-  CHECK(observer.info_field("request_segments") < 50);
+  CHECK(client.replies().ends_with("3499, 3500"));
+  CHECK(observer.info_field("request_segment_commands") == 3500);
+  CHECK(observer.info_field("request_segments") < 115);
 }
 
 }  // namespace
