@@ -20,7 +20,7 @@ from bench_peers import start_peer
 from command_costs.measurement import exchange
 from cost import choices_of, positive
 from deployments import call
-from refill import POLL_S, has_its_data
+from refill import has_its_data
 from slow_disk import INSTANT_MS, SlowCluster, SlowDisk
 from support.following import catch_up, follow
 from support.harness import Server, start_quoris
@@ -76,7 +76,7 @@ def refill(_: contextlib.ExitStack, sources: Sources, cluster: SlowCluster) -> T
 
     def transfer() -> None:
         replica.begin()
-        cluster.wait(lambda: has_its_data(cluster, replica), "the refill", PATIENCE_S, POLL_S)
+        cluster.wait(lambda: has_its_data(cluster, replica), "the refill", PATIENCE_S)
 
     return transfer
 
@@ -91,7 +91,13 @@ def start_site(stack: contextlib.ExitStack) -> Server:
 def full_sync(stack: contextlib.ExitStack, sources: Sources, cluster: SlowCluster) -> Transfer:
     source, standby = start_site(stack), cluster.sequencer()
     sources.write_to(source)
-    return lambda: (follow(standby, source), catch_up(standby, source))
+
+    def transfer() -> None:
+        standby.call("REPLICAOF", "127.0.0.1", source.port)
+        cluster.wait(lambda: standby.info("replication").get("master_link_status") == "up",
+                     "the full sync", PATIENCE_S)
+
+    return transfer
 
 
 def backlog(stack: contextlib.ExitStack, sources: Sources, cluster: SlowCluster) -> Transfer:

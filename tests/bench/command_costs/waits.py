@@ -83,23 +83,15 @@ class Meter:
         stack.callback(self.side.close)
         node.call("CONFIG", "SET", "http-port", self.http_port)
 
-    def counts(self, row: table.Row) -> list[float | None]:
-        """By way. None: the server refuses the row that way."""
+    def sample(self, row: table.Row, ways: list[Way]) -> list[float | None]:
+        """A count for each way. None: the server refuses the row that way."""
         self.side.load(row.dataset, SIZE)
-        commands = set(map(table.command_of, row.steps))
-        return [None if commands & way.excluded else self._lowest(row, way) for way in WAYS]
-
-    def _lowest(self, row: table.Row, way: Way) -> float | None:
-        counts = []
-        for _ in range(SAMPLES):
+        names, counts = set(map(table.command_of, row.steps)), []
+        for way in ways:
             commands = [command for operation in self.side.prepared_operations(row, DEPTH)
                         for command in way.wrap(commands_in(operation))]
-            if (count := self._count(commands, way)) is None:
-                return None
-            counts.append(count)
-            if count < self.probe.minimum + TOLERANCE:
-                break
-        return min(counts)
+            counts.append(None if names & way.excluded else self._count(commands, way))
+        return counts
 
     def _count(self, commands: list[Command], way: Way) -> float | None:
         with contextlib.ExitStack() as stack:
@@ -146,9 +138,17 @@ class Meter:
 
 
 def measure(probe: Probe, rows: list[table.Row], delay_ms: int) -> list[list[float | None]]:
+    """The counts by row and way. Noise comes in bursts, so each sample is a pass over the rows."""
     with contextlib.ExitStack() as stack:
         meter = Meter(stack, probe, delay_ms)
-        return [meter.counts(row) for row in rows]
+        lowest = [meter.sample(row, list(WAYS)) for row in rows]
+        for _, (row, counts) in itertools.product(range(1, SAMPLES), zip(rows, lowest)):
+            high = [at for at, count in enumerate(counts)
+                    if count is not None and count >= probe.minimum + TOLERANCE]
+            if high:
+                for at, count in zip(high, meter.sample(row, [WAYS[at] for at in high])):
+                    counts[at] = min(counts[at], count or counts[at])
+        return lowest
 
 
 def excess(counts: tuple[float | None, ...]) -> float:
