@@ -32,6 +32,8 @@ list(REMOVE_DUPLICATES profiled_libraries)
 
 foreach(library ${profiled_libraries})
   target_compile_options(${library} PRIVATE ${profile_flags})
+  # ccache makes paths relative in only one of the steps, and g++ identifies functions by them.
+  set_target_properties(${library} PROPERTIES CXX_COMPILER_LAUNCHER "")
   file(GLOB_RECURSE profiles ${CMAKE_BINARY_DIR}/CMakeFiles/${library}.dir/*.gcda)
   if(QUORIS_PROFILE STREQUAL use AND NOT profiles)
     message(FATAL_ERROR "${library} has no profile: run scripts/build --pgo")
