@@ -130,6 +130,26 @@ Run run_at(std::string_view value, size_t at) {
   return {.length = ((first & 0x3FU) << 8 | byte_at(value, at + 1)) + 1, .bytes = 2};
 }
 
+struct alignas(4) ShortRun {
+  uint8_t value = 0;
+  uint8_t length = 0;
+  uint8_t repeats = 0;  // the registers after the first, unless the value is 0
+};
+
+// The runs of one byte, by that byte.
+constexpr std::array<ShortRun, 256> kShortRuns = [] {
+  std::array<ShortRun, 256> runs{};
+  for (unsigned byte = 0; byte < kLongZeros; ++byte) {
+    runs[byte].length = static_cast<uint8_t>(byte + 1);
+  }
+  for (unsigned byte = kValues; byte < runs.size(); ++byte) {
+    runs[byte] = {.value = static_cast<uint8_t>((byte >> 2 & 0x1F) + 1),
+                  .length = static_cast<uint8_t>((byte & 3) + 1),
+                  .repeats = static_cast<uint8_t>(byte & 3)};
+  }
+  return runs;
+}();
+
 // Calls `visit(first register, run)` for each run. Returns false if the runs don't fit.
 template <class Visit>
 bool for_each_run(std::string_view value, const Visit& visit) {
@@ -140,6 +160,28 @@ bool for_each_run(std::string_view value, const Visit& visit) {
     visit(index, run);
     index += run.length;
     at += run.bytes;
+  }
+  return index == kRegisters;
+}
+
+// Returns false if the runs don't fit. Runs of zeros and of values alternate at random, so one
+// path without a branch handles both.
+bool merge_sparse(Registers& registers, std::string_view value) {
+  size_t index = 0;
+  for (size_t at = kHeader; at < value.size(); ++at) {
+    const uint8_t first = byte_at(value, at);
+    if ((first & (kValues | kLongZeros)) == kLongZeros) {
+      if (++at == value.size()) return false;
+      index += ((first & 0x3FU) << 8 | byte_at(value, at)) + 1;
+      continue;
+    }
+    const ShortRun run = kShortRuns[first];
+    if (index + run.length > kRegisters) return false;
+    registers[index] = std::max(registers[index], run.value);
+    for (size_t i = index + run.repeats; i > index; --i) {
+      registers[i] = std::max(registers[i], run.value);
+    }
+    index += run.length;
   }
   return index == kRegisters;
 }
@@ -255,6 +297,49 @@ double tau(double x) {
 // The number of registers with each value.
 using RegisterCounts = std::array<uint32_t, kRegisterMax + 1>;
 
+// Counts each value that occurs with vector comparisons, in slices. The values of a slice lie close
+// together, so that takes a few passes, and is much faster than one increment per register.
+RegisterCounts count_registers(const Registers& registers) {
+  constexpr size_t kSlice = 128 * kVectorRegisters;  // no byte of a vector counts beyond 255
+  constexpr uint64_t kLowBytes = 0x00FF00FF00FF00FF;
+  RegisterCounts times{};
+  for (size_t from = 0; from < kRegisters; from += kSlice) {
+    simd::Bytes lows{};
+    simd::load(lows, &registers[from]);
+    simd::Bytes highs = lows;
+    for (size_t i = from; i < from + kSlice; i += kVectorRegisters) {
+      simd::Bytes some{};
+      simd::load(some, &registers[i]);
+      lows = some < lows ? some : lows;
+      highs = some > highs ? some : highs;
+    }
+    uint8_t low = kRegisterMax;
+    uint8_t high = 0;
+    for (size_t i = 0; i < kVectorRegisters; ++i) {
+      low = std::min<uint8_t>(low, lows[i]);
+      high = std::max<uint8_t>(high, highs[i]);
+    }
+    auto left = static_cast<uint32_t>(kSlice);
+    for (uint8_t value = high; value > low; --value) {
+      simd::Bytes counts{};
+#pragma GCC unroll 8
+      for (size_t i = from; i < from + kSlice; i += kVectorRegisters) {
+        simd::Bytes some{};
+        simd::load(some, &registers[i]);
+        counts -= reinterpret_cast<simd::Bytes>(some == value);
+      }
+      const auto words = reinterpret_cast<simd::Words>(counts);
+      const simd::Words pairs = (words & kLowBytes) + (words >> 8 & kLowBytes);
+      const auto count = static_cast<uint32_t>(
+          (pairs[0] + pairs[1] + pairs[2] + pairs[3]) * 0x0001000100010001 >> 48);
+      times[value] += count;
+      left -= count;
+    }
+    times[low] += left;
+  }
+  return times;
+}
+
 uint64_t estimate_of_counts(const RegisterCounts& times) {
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
   constexpr auto kCount = static_cast<double>(kRegisters);
@@ -302,33 +387,11 @@ bool merge_into(Registers& registers, std::string_view value) {
     simd::run([&registers, value] { merge_dense(registers, value); });
     return true;
   }
-  return for_each_run(value, [&registers](size_t first, const Run& run) {
-    if (run.value == 0) return;
-    for (size_t i = first; i < first + run.length; ++i) {
-      registers[i] = std::max(registers[i], run.value);
-    }
-  });
+  return merge_sparse(registers, value);
 }
 
 uint64_t estimate(const Registers& registers) {
-  // Neighbours are often equal, and each increment of a counter waits for the one before.
-  std::array<RegisterCounts, 4> parts{};
-  for (size_t i = 0; i < kRegisters; i += sizeof(uint64_t)) {
-    uint64_t word = 0;
-    std::memcpy(&word, &registers[i], sizeof word);
-    if (word == 0) {
-      parts[0][0] += sizeof word;
-      continue;
-    }
-#pragma GCC unroll 8
-    for (size_t byte = 0; byte < sizeof word; ++byte) {
-      ++parts[byte % parts.size()][word >> 8 * byte & 0xFF];
-    }
-  }
-  for (size_t value = 0; value <= kRegisterMax; ++value) {
-    parts[0][value] += parts[1][value] + parts[2][value] + parts[3][value];
-  }
-  return estimate_of_counts(parts[0]);
+  return estimate_of_counts(simd::run([&registers] { return count_registers(registers); }));
 }
 
 std::optional<uint64_t> estimate(std::string_view value) {
