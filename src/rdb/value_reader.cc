@@ -4,6 +4,7 @@
 #include <cmath>
 #include <limits>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "base/text.h"
@@ -72,7 +73,17 @@ class CollectionReader {
   void strings(uint64_t each = 1) {
     const uint64_t count = read_length(reader_);
     if (!has(count)) return;
-    for (uint64_t i = 0; i < count * each && reader_.is_good(); ++i) add_string();
+    std::vector<std::string_view>& elements = value_.elements;
+    for (uint64_t left = count * each; left > 0;) {
+      const size_t group = std::min<uint64_t>(left, kStringsAtOnce);
+      breath_.work(group);
+      if (!reader_.claim(group * kBytesPerElement)) return;
+      // The count is not trusted yet, so only a moderate one is reserved for.
+      if (elements.empty()) elements.reserve(std::min<uint64_t>(left, kReservedMax));
+      elements.resize(elements.size() + group);
+      read_group(std::span(elements).last(group));
+      left -= group;
+    }
   }
 
   void scored(bool old_scores) {
@@ -177,6 +188,26 @@ class CollectionReader {
  private:
   // The view of an element, and its share of the table that finds duplicates.
   static constexpr uint64_t kBytesPerElement = 24;
+  static constexpr size_t kStringsAtOnce = 256;
+  static constexpr size_t kReservedMax = 16'384;
+
+  // Most strings have a length of one byte, and are read here without the reader's checks.
+  void read_group(std::span<std::string_view> strings) {
+    constexpr uint8_t kOneByteLengthMax = 0x3F;
+    std::string_view rest = reader_.rest();
+    for (std::string_view& string : strings) {
+      const size_t size = rest.empty() ? 0 : static_cast<uint8_t>(rest.front());
+      if (size <= kOneByteLengthMax && size < rest.size()) [[likely]] {
+        string = {rest.data() + 1, size};
+        rest.remove_prefix(1 + size);
+        continue;
+      }
+      reader_.take(reader_.rest().size() - rest.size());
+      string = read_string(reader_, value_.bytes);
+      rest = reader_.rest();
+    }
+    reader_.take(reader_.rest().size() - rest.size());
+  }
 
   // So many strings may follow: each takes a byte at least.
   bool has(uint64_t count) {

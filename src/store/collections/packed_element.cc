@@ -25,6 +25,29 @@ size_t put_integer(int64_t value, char* out) {
   return 1 + bytes;
 }
 
+// Copies from one to two words as two that may overlap.
+template <class Word>
+void copy_two_words(std::string_view text, char* out) {
+  const size_t last = text.size() - sizeof(Word);
+  std::memcpy(out, text.data(), sizeof(Word));
+  std::memcpy(out + last, text.data() + last, sizeof(Word));
+}
+
+// The same as encode(), but the usual sizes need no call. REQUIRES: text.size() <= kShortMax.
+size_t encode_short(std::string_view text, char* out) {
+  const size_t size = text.size();
+  out[0] = static_cast<char>(size);
+  if (size >= sizeof(uint64_t) && size <= 2 * sizeof(uint64_t)) {
+    copy_two_words<uint64_t>(text, out + 1);
+  } else if (size >= sizeof(uint32_t) && size < sizeof(uint64_t)) {
+    copy_two_words<uint32_t>(text, out + 1);
+  } else {
+    text.copy(out + 1, size);
+  }
+  out[1 + size] = static_cast<char>(1 + size);
+  return size + 2;
+}
+
 }  // namespace
 
 size_t encode_body(const StringView& element, char* out) {
@@ -59,6 +82,21 @@ void append(std::string& out, const StringView& element) {
   const size_t before = out.size();
   out.resize(before + encoded_size(element));
   encode(element, out.data() + before);
+}
+
+void append_all(std::string& out, std::span<const std::string_view> texts) {
+  // No element takes more than its text with the longest head and tail.
+  size_t size_max = out.size();
+  for (const std::string_view text : texts) size_max += kLongHead + text.size() + kWideTailSize;
+  size_t size = out.size();
+  out.resize(size_max);
+  char* const to = out.data();
+  for (const std::string_view text : texts) {
+    const StringView element = best_element(text);
+    const bool is_short = !element.is_integer && text.size() <= kShortMax;
+    size += is_short ? encode_short(text, to + size) : encode(element, to + size);
+  }
+  out.resize(size);
 }
 
 std::string long_head(size_t length) {

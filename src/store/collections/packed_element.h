@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -104,6 +105,9 @@ inline size_t integer_bytes(int64_t value) {
 size_t encode(const StringView& element, char* out);
 
 void append(std::string& out, const StringView& element);
+
+// Appends each text in its canonical form.
+void append_all(std::string& out, std::span<const std::string_view> texts);
 
 // Return what stands before and behind a string of this length. REQUIRES: its tail is wide.
 [[nodiscard]] std::string long_head(size_t length);

@@ -9,6 +9,27 @@
 
 namespace quoris::store {
 
+namespace {
+
+constexpr size_t kInsertedAtOnce = 16;
+constexpr size_t kEncodedAtOnce = 256;
+
+// From the last group to the first, so that all are inserted at the same index. Groups that go
+// behind the last item are inserted the other way round.
+void insert_in_groups(ListValue& value, size_t index, std::span<const std::string_view> items) {
+  std::array<StringView, kInsertedAtOnce> group;
+  const bool at_end = index == value.size();
+  for (size_t done = 0; done < items.size();) {
+    const size_t count = std::min(kInsertedAtOnce, items.size() - done);
+    const auto some = items.subspan(at_end ? done : items.size() - done - count, count);
+    std::ranges::transform(some, group.begin(), &packed::best_element);
+    value.insert(at_end ? index + done : index, std::span(group).first(count));
+    done += count;
+  }
+}
+
+}  // namespace
+
 void Writer::list_insert(const HashedKey& key, Entry* entry, size_t index,
                          std::span<const std::string_view> items, std::string_view event) {
   QUORIS_ASSERT(!items.empty());
@@ -22,20 +43,18 @@ void Writer::list_insert(const HashedKey& key, Entry* entry, size_t index,
     entry = &create(key, {.type = Type::list, .encoding = Encoding::packed, .block = block});
   }
   ListValue value(keyspace_, key, *entry, store_.limits());
-  // In groups, from the last to the first, so that all are inserted at the same place; those that
-  // go behind the last one the other way round.
-  constexpr size_t kGroup = 16;
-  std::array<StringView, kGroup> group;
-  const bool at_end = index == value.size();
-  for (size_t done = 0; done < items.size();) {
-    const size_t count = std::min(kGroup, items.size() - done);
-    const auto some = items.subspan(at_end ? done : items.size() - done - count, count);
-    std::ranges::transform(some, group.begin(), &packed::best_element);
-    value.insert(at_end ? index + done : index, std::span(group).first(count));
-    done += count;
-  }
+  // Many items are encoded only once, for both the list and the mutation.
+  const bool is_bulk = items.size() > kInsertedAtOnce && index == value.size();
   elements_.clear();
-  for (const std::string_view item : items) note_element(item);
+  for (auto rest = items; !rest.empty() && (is_bulk || sink_ != nullptr);) {
+    const size_t count = std::min(kEncodedAtOnce, rest.size());
+    packed::append_all(elements_, rest.first(count));
+    store_.breath().work(count);
+    rest = rest.subspan(count);
+  }
+  if (!is_bulk || !value.append_packed(elements_, items.size())) {
+    insert_in_groups(value, index, items);
+  }
   finish({.key = key, .base = base, .elements = items.size(), .event = event}, value.entry(),
          value.size(),
          {.kind = MutationKind::list_insert, .offset = index, .key = {}, .value = {}});

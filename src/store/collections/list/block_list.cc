@@ -290,6 +290,33 @@ void BlockList::append(std::span<const StringView> items, const BlockLimits& lim
   }
 }
 
+void BlockList::append_packed(std::string_view items, const BlockLimits& limits) {
+  while (!items.empty()) {
+    // This thaws the last block, or begins a new one.
+    const packed::Decoded first = packed::decode(items.data());
+    insert(size_, first.value, limits);
+    items.remove_prefix(first.size);
+    Slot& last = row_.back();
+    const size_t taken = sizeof(Block) + last.block->used();
+    size_t bytes = 0;
+    size_t count = 0;
+    for (; bytes < items.size() && last.count + count < limits.items; ++count) {
+      const size_t size = packed::size_at(items.data() + bytes);
+      if (taken + bytes + size > limits.bytes) break;
+      bytes += size;
+    }
+    if (last.block->capacity - last.block->end < bytes) {
+      const size_t doubled = std::min(2 * last.block->memory(), limits.bytes);
+      resize_block(last, std::max(taken + bytes, doubled), Side::back);
+    }
+    std::memcpy(last.block->at(last.block->end), items.data(), bytes);
+    last.block->end += static_cast<uint32_t>(bytes);
+    last.count += count;
+    size_ += count;
+    items.remove_prefix(bytes);
+  }
+}
+
 void BlockList::push(Side side, const StringView& item, size_t bytes, const BlockLimits& limits) {
   const size_t end = side == Side::front ? 0 : blocks() - (blocks() > 0 ? 1 : 0);
   if (blocks() > 0 && takes(slot(end), bytes, limits)) {

@@ -69,6 +69,8 @@ class BlockList final : public LargeValue {
   void insert(size_t index, const StringView& item, const BlockLimits& limits);
   // The same as inserting each behind the last.
   void append(std::span<const StringView> items, const BlockLimits& limits);
+  // The same for a sequence of packed elements, which is copied block by block.
+  void append_packed(std::string_view items, const BlockLimits& limits);
   // REQUIRES: index + count <= size().
   void erase(size_t index, size_t count, const BlockLimits& limits);
   // Like erase(), but returns the items in their blocks. REQUIRES: !is_shared().

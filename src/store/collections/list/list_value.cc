@@ -80,6 +80,18 @@ void ListValue::insert(size_t index, std::span<const StringView> items) {
   });
 }
 
+bool ListValue::append_packed(std::string_view items, size_t count) {
+  if (!entry_->is_large()) {
+    const PackedView view(entry_->block());
+    if (stays_packed(view.end() + items.size(), view.count() + count)) return false;
+    make_large();
+  }
+  change_blocks([&](BlockList& blocks) {
+    blocks.append_packed(items, block_limits(limits_.list_max_packed));
+  });
+  return true;
+}
+
 void ListValue::erase(size_t index, size_t count) {
   if (entry_->is_large()) {
     return change_blocks([&](BlockList& blocks) {

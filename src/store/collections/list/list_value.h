@@ -54,6 +54,9 @@ class ListValue {
   // Inserts in front of the item at `index`, or behind the last. Items may not lie in the list.
   // REQUIRES: index <= size().
   void insert(size_t index, std::span<const StringView> items);
+  // Appends a sequence of `count` packed elements. Returns false, and changes nothing, if the list
+  // would stay in one block.
+  [[nodiscard]] bool append_packed(std::string_view items, size_t count);
   // REQUIRES: index + count <= size().
   void erase(size_t index, size_t count);
   // As in BlockList. REQUIRES: the list is large.

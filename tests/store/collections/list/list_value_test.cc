@@ -58,6 +58,15 @@ class Bench {
     model.insert(model.begin() + static_cast<std::ptrdiff_t>(index), items.begin(), items.end());
   }
 
+  // Does nothing if the list would stay in one block.
+  void append_packed(const std::vector<std::string>& items) {
+    std::string run;
+    packed::append_all(run, std::vector<std::string_view>(items.begin(), items.end()));
+    bool is_appended = false;
+    change([&](ListValue& value) { is_appended = value.append_packed(run, items.size()); });
+    if (is_appended) model.insert(model.end(), items.begin(), items.end());
+  }
+
   void erase(size_t index, size_t count) {
     change([&](ListValue& value) { value.erase(index, count); });
     const auto from = model.begin() + static_cast<std::ptrdiff_t>(index);
@@ -157,8 +166,12 @@ void random_step(Bench& bench, TestRng& rng) {
       return bench.insert(0, {random_item(rng)});
     case 3:
     case 4:
-    case 5:
       return bench.insert(size, {random_item(rng)});
+    case 5: {
+      std::vector<std::string> items(rng.below(20) == 0 ? 30 : 1);
+      for (std::string& item : items) item = random_item(rng);
+      return bench.append_packed(items);
+    }
     case 6:
       return bench.insert(rng.below(size + 1), {random_item(rng), random_item(rng), "x"});
     case 7:
