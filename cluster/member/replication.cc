@@ -603,9 +603,18 @@ void Replication::on_turn_end() {
     is_tally_final_ = has_published_all();
     send_tallies();
   }
+  schedule_delayed_batch();
   if (!std::exchange(has_sent_, false)) return;
   parts_.member.links().flush();
   note_activity();
+}
+
+// The timer only ends the loop's sleep. has_work() then asks for a turn.
+void Replication::schedule_delayed_batch() {
+  const uint64_t due_us = replicator_ == nullptr ? 0 : replicator_->sequencer().delayed_until_us();
+  if (due_us == 0 || std::exchange(delayed_batch_us_, due_us) == due_us) return;
+  const uint64_t now_us = clock_us();
+  if (due_us > now_us) static_cast<void>(parts_.env.timers.schedule(due_us - now_us, [] {}));
 }
 
 bool Replication::send(NodeNumber to, const data::Frame& frame) {

@@ -92,9 +92,11 @@ void Participant::answer(const Call& call, Level level, std::string reply) {
 }
 
 void Participant::confirm(const Call& call) {
+  const bool is_early = QUORIS_PLANTED("transactions: a read-only vote ignores open changes");
+  const uint64_t count = is_early ? gate_.answered() : replica_.state().position.count;
   gate_.add({.to = call.from,
              .answer = {.id = call.id, .attempt = kStepAttempt, .reply = {}},
-             .condition = confirmation_of(context_, replica_.state().position.count)});
+             .condition = confirmation_of(context_, count)});
 }
 
 void Participant::refuse(const Call& call, Outcome outcome) {
@@ -170,8 +172,13 @@ void Participant::grant(const Call& call, const LockStep& step) {
   grant.refusals = std::move(refusals);
   grant.watch_tokens = context_.transactions().watch_tokens(index_, footprint);
   grant.link_state = context_.transactions().link_state(index_);
-  const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
-  answer(call, is_early ? Level::one : Level::quorum, encode_grant(grant));
+  // The grant may show changes that can still be lost. The vote waits for them, and no result of
+  // the batch counts without the votes of all its partitions.
+  if (!progress_.is_on_quorum(replica_.state().position.count)) {
+    QUORIS_REACHED("data: a grant shows changes that are not on a quorum");
+  }
+  context_.answer(call.from,
+                  {.id = call.id, .attempt = kStepAttempt, .reply = encode_grant(grant)});
 }
 
 // A long query makes this node busy, which extends the sequencer's timeout.

@@ -51,6 +51,7 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
   }
   transaction.trace = context_.transactions().begin_trace(from, transaction.request.content);
   queue_.add(std::move(transaction));
+  delay_.on_request(context_.now_us());
   is_stalled_ = false;
 }
 
@@ -132,7 +133,7 @@ bool Sequencer::has_work() const {
   if (awaited_change_) return is_durable();
   if (batch_) return batch_->can_advance() || batch_->phase() >= Batch::Phase::voted;
   return queue_.size() > 0 && !is_stalled_ && own().leadership().queue().can_run(Level::quorum) &&
-         context_.now_us() >= paused_until_us_;
+         context_.now_us() >= std::max(paused_until_us_, delayed_until_us());
 }
 
 void Sequencer::run() {
@@ -153,7 +154,9 @@ void Sequencer::run() {
     if (awaited_change_) {
       awaited_change_.reset();
       commits_.deliver();
-      if (std::exchange(has_messages_, false)) context_.transactions().publish();
+      if (!std::exchange(has_messages_, false)) continue;
+      context_.transactions().publish();
+      delay_.on_committed(context_.now_us());
     } else if (!batch_) {
       begin_batch();
       if (!batch_) break;
@@ -351,6 +354,7 @@ void Sequencer::decide() {
     }
     awaited_change_ = count();
     has_messages_ = true;
+    delay_.on_decided(context_.now_us(), batch_->requests().size());
   } else {
     for (const Transaction& one : batch_->requests()) {
       runner.keep_reply(one.from, one.request, one.reply);

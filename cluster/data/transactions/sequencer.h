@@ -19,6 +19,7 @@
 #include "cluster/data/partition.h"
 #include "cluster/data/primary/queue_limit.h"
 #include "cluster/data/transactions/batch.h"
+#include "cluster/data/transactions/batch_delay.h"
 #include "cluster/data/transactions/commit_log.h"
 
 namespace quoris::data {
@@ -56,6 +57,12 @@ class Sequencer {
   // Handles the answers to steps, and advances the batch. REQUIRES: no batch of the outbox is open.
   void run();
   [[nodiscard]] bool has_work() const;
+
+  // Returns the time for which queued requests wait, or 0. It may have passed.
+  [[nodiscard]] uint64_t delayed_until_us() const {
+    return batch_ || queue_.size() == 0 ? 0 : delay_.until_us(queue_.size());
+  }
+
   // Returns true if half of the epoch's batch numbers are used up.
   [[nodiscard]] bool needs_new_epoch() const;
 
@@ -117,6 +124,7 @@ class Sequencer {
   // The limit has room for the full windows of 32 nodes (server/connection/backpressure.h).
   QueueLimit limit_{{.requests = 32'768, .bytes = size_t{64} << 20}};
   std::optional<Batch> batch_;
+  BatchDelay delay_;
 
   Epoch epoch_{0};  // the epoch of partition 0 to which the state belongs
   uint64_t last_number_ = 0;

@@ -23,19 +23,51 @@ bool commits_once_despite_losing(Role from, const Roles& to, const Setup& setup 
 
 // --- grants and votes ---------------------------------------------------------------------------
 
-// Clients can't see this rule, because the vote waits for the same changes.
-TEST_CASE("commit: a grant waits until the partition's changes are on a quorum", "[sim][stories]") {
-  tell("transactions: a grant does not wait for a quorum", [] {
-    ScriptedCluster cluster;
+TEST_CASE("commit: a grant does not wait for a quorum, but the reply does", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  const Hold& prepare = cluster.hold<data::PrepareStep>(kSequencer, {kPrimaryY});
+  cluster.connect().send("SET x 10");
+  client.send(kIncrementXY);
+  cluster.release(prepare);
+  CHECK_FALSE(client.has_reply());
+  cluster.release(change);
+  CHECK(client.replies() == "11 1");
+}
+
+// The grant shows a value of x that is then lost with its primary.
+std::string reply_despite_lost_value(const std::string& transaction) {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  client.expect("SET x old", "OK");
+  const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  cluster.connect(kPrimaryX).send("SET x lost");
+  cluster.await(change);
+  client.send(transaction);
+  cluster.kill({kPrimaryX});
+  return client.replies();
+}
+
+TEST_CASE("commit: a transaction returns no value that is lost afterwards", "[sim][stories]") {
+  CHECK(reply_despite_lost_value(
+            R"lua(EVAL "redis.call('COPY', 'x', 'y') return redis.call('GET', 'y')" 2 x y)lua") ==
+        "old");
+}
+
+TEST_CASE("commit: a read-only vote waits for the changes that the grant has shown",
+          "[sim][stories]") {
+  tell("transactions: a read-only vote ignores open changes", [] {
+    ScriptedCluster cluster({.settings = {{"appendfsync", "always"}}});
     Connection& client = cluster.connect();
-    const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
-    const Hold& grant = cluster.hold<data::Answer>(kPrimaryX, {kSequencer});
-    cluster.connect().send("SET x 10");
-    client.send(kIncrementXY);
-    const bool has_waited = !grant.has_matched;
-    cluster.release(change);
-    cluster.release(grant);
-    return client.replies() == "11 1" && has_waited;
+    client.expect("MSET x old y old", "OK");
+    cluster.run();
+    // The replicas still confirm the epoch, but a power cut would lose the write.
+    for (const Role replica : kReplicas) cluster.set_disk_latency(replica, 150 * kUsPerMs);
+    cluster.connect(kPrimaryX).send("SET x new");
+    client.send(R"lua(EVAL_RO "return redis.call('GET', 'x')" 2 x y)lua");
+    const bool has_waited = !client.has_reply();
+    return client.replies() == "new" && has_waited;
   });
 }
 
