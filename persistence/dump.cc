@@ -20,11 +20,11 @@ using store::Type;
 
 // By their ordinals.
 constexpr auto kKindNames = std::to_array<std::string_view>(
-    {"none",         "put_string",      "remove",      "expire",     "set_expiry",
-     "append",       "set_range",       "flush",       "swap",       "put_collection",
-     "set_elements", "remove_elements", "list_insert", "list_erase", "list_set",
-     "list_remove",  "set_field_times", "rename",      "split",      "move_key",
-     "grouped_split"});
+    {"none",          "put_string",      "remove",      "expire",     "set_expiry",
+     "append",        "set_range",       "flush",       "swap",       "put_collection",
+     "set_elements",  "remove_elements", "list_insert", "list_erase", "list_set",
+     "list_remove",   "set_field_times", "rename",      "split",      "move_key",
+     "grouped_split", "copy_key"});
 
 bool is_collection_kind(MutationKind kind) {
   return kind >= MutationKind::put_collection && kind <= MutationKind::set_field_times;
@@ -94,7 +94,7 @@ std::string mutation_json(LogPosition frame, size_t batch, const Mutation& mutat
              mutation.kind == MutationKind::set_expiry) {
     json += fmt::format(R"(,"expire_at_ms":{})", mutation.expire_at_ms);
   }
-  if (mutation.kind == MutationKind::swap || mutation.kind == MutationKind::move_key) {
+  if (mutation.kind == MutationKind::swap || store::has_source_db(mutation.kind)) {
     json += fmt::format(R"(,"other_db":{})", raw(mutation.other_db));
   }
   if (mutation.offset != 0) json += fmt::format(R"(,"offset":{})", mutation.offset);

@@ -46,7 +46,7 @@ constexpr uint8_t kKey = 16;
 constexpr uint8_t kValue = 32;
 constexpr uint8_t kBase = 64;
 
-constexpr size_t kKinds = 21;
+constexpr size_t kKinds = 22;
 
 constexpr std::array<uint8_t, kKinds> kParts = [] {
   std::array<uint8_t, kKinds> parts{};
@@ -74,6 +74,7 @@ constexpr std::array<uint8_t, kKinds> kParts = [] {
   of(MutationKind::split) = kCount;
   of(MutationKind::move_key) = kSecondDb | kKey | kBase | kValue;
   of(MutationKind::grouped_split) = kCount | kValue;
+  of(MutationKind::copy_key) = kSecondDb | kKey | kBase | kValue;
   return parts;
 }();
 

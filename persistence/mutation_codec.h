@@ -12,8 +12,8 @@
 //         bits are others, which then follow
 //   v     expiry: difference to the milliseconds in the version, zigzag
 //   then, where the kind has them: type and encoding (1 byte, as in store/entry.h), the other
-//   database of a swap or a move_key, offset, count, key, and value (both with their length before
-//   them) or, of a put_string with Encoding::integer, the integer, zigzag.
+//   database of a swap, move_key or copy_key, offset, count, key, and value (both with their length
+//   before them) or, of a put_string with Encoding::integer, the integer, zigzag.
 // "Before" is the mutation before it in the same run of encode(); it begins with database 0 and
 // version 0. Base versions are written for deltas and renames only: replay needs no others.
 //

@@ -214,7 +214,7 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
 }
 
 bool Recovery::is_left_out(const store::Mutation& mutation) {
-  if (mutation.kind == store::MutationKind::move_key && mutation.other_db == options_.left_out) {
+  if (store::has_source_db(mutation.kind) && mutation.other_db == options_.left_out) {
     needs_left_out_ = true;
   }
   if (needs_left_out_) return true;

@@ -38,7 +38,8 @@ class FullReplicas(ClusterTest):
     def test_a_replica_stops_until_the_data_fits(self):
         primary, _, small = self.start(LARGE, SMALL)
         primary.call("SETRANGE", "kept", 50 * MB, "x")
-        for write in (("SETBIT", "large", 8 * 60 * MB, 1), ("SET", "large", bytes(45 * MB))):
+        for write in (("SETBIT", "large", 8 * 60 * MB, 1), ("SET", "large", bytes(45 * MB)),
+                      ("COPY", "kept", "large")):
             primary.call(*write)
             self.wait_stopped(primary)
             count = small.call("INCR", "count")

@@ -20,8 +20,9 @@ enum class DataFormat : uint8_t {
   key_moves = 11,   // the log may hold move_key mutations
   search = 12,      // there may be definitions of indexes (catalog_key.h)
   key_groups = 13,  // keys are placed by key groups, and there may be grouped_split mutations
-  // The log's checksums depend on the segment (persistence/segment.h). Every directory has this
-  // format from its first start with 0.7.0, so no store needs to ask for it.
+  // The log's checksums depend on the segment (persistence/segment.h), and it may hold copy_key
+  // mutations. Every directory has this format from its first start with 0.7.0, so no store needs
+  // to ask for it.
   durable_log = 14,
 };
 

@@ -56,14 +56,22 @@ enum class MutationKind : uint8_t {
   // A rename whose source is in the database `other_db`.
   move_key = 19,
   grouped_split = 20,  // a split by the key groups in `value`
+  // Like move_key, but the source stays, and may be in the same database.
+  copy_key = 21,
 };
 
 [[nodiscard]] constexpr bool is_split(MutationKind kind) {
   return kind == MutationKind::split || kind == MutationKind::grouped_split;
 }
 
+// Returns true if the mutation takes its value from a key in the database `other_db`.
+[[nodiscard]] constexpr bool has_source_db(MutationKind kind) {
+  return kind == MutationKind::move_key || kind == MutationKind::copy_key;
+}
+
+// Returns true if the mutation takes its value from another key. A copy counts as a rename.
 [[nodiscard]] constexpr bool is_rename(MutationKind kind) {
-  return kind == MutationKind::rename || kind == MutationKind::move_key;
+  return kind == MutationKind::rename || has_source_db(kind);
 }
 
 // Kinds that change what is there; the others say all that the key is afterwards.
@@ -79,6 +87,7 @@ enum class MutationKind : uint8_t {
     case MutationKind::split:
     case MutationKind::grouped_split:
     case MutationKind::move_key:
+    case MutationKind::copy_key:
       return false;
     case MutationKind::set_expiry:
     case MutationKind::append:
@@ -98,7 +107,7 @@ enum class MutationKind : uint8_t {
 struct Mutation {
   MutationKind kind = MutationKind::put_string;
   DbIndex db{0};
-  DbIndex other_db{0};                // swap, move_key
+  DbIndex other_db{0};                // swap, move_key, copy_key
   Type type = Type::string;           // of a collection
   Encoding encoding = Encoding::raw;  // put_string and collections
   Version base_version = kNoVersion;  // the key's version before; none: it was not there
@@ -113,7 +122,7 @@ struct Mutation {
 
 // The database of a rename's source.
 [[nodiscard]] constexpr DbIndex source_db(const Mutation& rename) {
-  return rename.kind == MutationKind::move_key ? rename.other_db : rename.db;
+  return has_source_db(rename.kind) ? rename.other_db : rename.db;
 }
 
 class CommandText;

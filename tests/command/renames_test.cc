@@ -46,7 +46,7 @@ Store empty_store() { return {Bench::kDatabases, HashSecret{3}, NodeNumber{2}}; 
 
 struct Primary final : store::BatchListener {
   explicit Primary(uint64_t seed) : draw(seed), bench(&outbox, seed) {
-    bench.store.set_rename_gate([](DbIndex) { return true; });
+    bench.store.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
     bench.store.limits().hash_max_packed_fields = bench.store.limits().zset_max_packed_members = 2;
     outbox.add_listener(*this);
   }
@@ -71,6 +71,9 @@ struct Primary final : store::BatchListener {
       draw.favour(generator.family);
       if (draw.one_in(3)) bench.run({"RENAME", draw.key(), draw.key()});
       if (draw.one_in(3)) bench.run({"MOVE", draw.key(), draw.one_in(2) ? "0" : "1"});
+      if (draw.one_in(3)) {
+        bench.run({"COPY", draw.key(), draw.key(), "DB", draw.one_in(2) ? "0" : "1", "REPLACE"});
+      }
       if (!generator.name.starts_with("FLUSH") || draw.one_in(4)) bench.run(generator.make(draw));
     }
     outbox.end();

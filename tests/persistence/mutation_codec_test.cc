@@ -71,7 +71,7 @@ TEST_CASE("mutation codec: a batch copied from within a payload equals one encod
 
 TEST_CASE("mutation codec: mutations of every kind come back as they were", "[persistence]") {
   const std::vector<Mutation> samples = sample_mutations();
-  constexpr auto kLast = static_cast<size_t>(MutationKind::grouped_split);
+  constexpr auto kLast = static_cast<size_t>(MutationKind::copy_key);
   std::vector<bool> seen(kLast + 1);
   for (const Mutation& each : samples) {
     seen[static_cast<size_t>(each.kind)] = true;

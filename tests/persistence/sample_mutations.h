@@ -70,6 +70,11 @@ inline std::vector<Mutation> sample_mutations() {
        .base_version = before,
        .key = "k",
        .value = "k"});
+  add({.kind = MutationKind::copy_key,
+       .other_db = DbIndex{3},
+       .base_version = before,
+       .key = "to",
+       .value = "from"});
   add({.kind = MutationKind::split, .count = 512, .key = {}, .value = {}});
   add({.kind = MutationKind::grouped_split, .count = 512, .key = {}, .value = "a:*: b,c"});
   add({.kind = MutationKind::append, .key = "a", .value = "first"});

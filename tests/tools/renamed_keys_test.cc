@@ -17,7 +17,7 @@ TEST_CASE("backup: each renamed key is in exactly one share", "[restore]") {
   REQUIRE(persistence::DataDirectory::open(bench.disk(), bench.rng, kDirectory));
   bench.start();
   store::Store source(1, HashSecret{1}, NodeNumber{0});
-  source.set_rename_gate([](DbIndex) { return true; });
+  source.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
   store::Outbox outbox;
   store::KeyspaceStats stats;
   store::Writer writer(source, kDb, stats, bench.rng, kNowMs, {.sink = &outbox});
@@ -33,6 +33,8 @@ TEST_CASE("backup: each renamed key is in exactly one share", "[restore]") {
     const store::HashedKey from = keys.hashed(kNames.substr(i - 1, 1));
     writer.move(from, *keys.find(from), writer, keys.hashed(kNames.substr(i, 1)));
   }
+  writer.copy_key(*keys.find(keys.hashed("h")), kDb, keys.hashed("i"));
+  writer.copy_key(*keys.find(keys.hashed("i")), kDb, keys.hashed("j"));
   put("a", 1);
   REQUIRE(source.has_needed(store::DataFormat::renames));
   bench.log->append(outbox.open_batch());
@@ -50,7 +52,8 @@ TEST_CASE("backup: each renamed key is in exactly one share", "[restore]") {
       return true;
     });
   }
-  CHECK(found == std::multimap<std::string, size_t>{{"a", 1}, {"h", 300'000}});
+  CHECK(found == std::multimap<std::string, size_t>{
+                     {"a", 1}, {"h", 300'000}, {"i", 300'000}, {"j", 300'000}});
 }
 
 }  // namespace quoris::tools::restore

@@ -20,6 +20,10 @@ bool resizes_string(const store::Mutation& mutation) {
          mutation.kind == store::MutationKind::set_range;
 }
 
+bool is_copy(const store::Mutation& mutation) {
+  return mutation.kind == store::MutationKind::copy_key;
+}
+
 // Estimates the memory of the values that the mutation carries.
 uint64_t added_by_mutation(const store::Mutation& mutation) {
   using enum store::MutationKind;
@@ -58,6 +62,42 @@ uint64_t IncomingMemory::resized_size(const store::Mutation& mutation) const {
                            entry->has_expiry())
           .size;
   return needed > entry->own_memory() ? size : 0;
+}
+
+// Earlier mutations of the batch may create, enlarge or remove both keys of a copy.
+uint64_t IncomingMemory::copied_bytes(std::span<const store::Mutation> batch) const {
+  std::map<std::pair<DbIndex, std::string_view>, uint64_t> sizes;
+  const auto size_of = [&](DbIndex db, std::string_view key) -> uint64_t& {
+    const auto [found, is_new] = sizes.try_emplace({db, key}, 0);
+    const store::Entry* const entry =
+        is_new ? entry_of({.db = db, .key = key, .value = {}}) : nullptr;
+    if (entry != nullptr) found->second = entry->memory();
+    return found->second;
+  };
+  uint64_t added = 0;
+  uint64_t freed = 0;
+  uint64_t peak = 0;
+  for (const store::Mutation& mutation : batch) {
+    if (!replica_store_.layout().holds_keys(mutation.db)) continue;
+    uint64_t& size = size_of(mutation.db, mutation.key);
+    if (store::is_rename(mutation.kind)) {
+      const uint64_t replaced = size;
+      size = size_of(store::source_db(mutation), mutation.value);
+      // The removal of a rename's source follows, and takes this back.
+      added += size;
+      if (is_copy(mutation)) peak = std::max(peak, net_growth(added, freed));
+      freed += replaced;
+    } else if (resizes_string(mutation)) {
+      const bool appends = mutation.kind == store::MutationKind::append;
+      const uint64_t offset =
+          std::min<uint64_t>(appends ? size : mutation.offset, store::kLengthMax);
+      size = std::max(size, offset + mutation.value.size());
+    } else {
+      if (!store::is_delta(mutation.kind)) freed += std::exchange(size, 0);
+      size += added_by_mutation(mutation);
+    }
+  }
+  return peak;
 }
 
 // Follows the batch to its peak: a new value is allocated before the old one is freed.
@@ -103,6 +143,8 @@ bool IncomingMemory::take_for_decoding(NodeNumber sender, std::string_view batch
 }
 
 bool IncomingMemory::take_for_batch(NodeNumber sender, std::span<const store::Mutation> batch) {
+  const uint64_t copied = std::ranges::any_of(batch, is_copy) ? copied_bytes(batch) : 0;
+  unchecked_bytes_ += copied;
   for (const store::Mutation& mutation : batch) {
     unchecked_bytes_ += mutation.key.size() + mutation.value.size();
     if (resizes_string(mutation) && !replica_store_.layout().is_records(mutation.db)) [[unlikely]]
@@ -111,7 +153,8 @@ bool IncomingMemory::take_for_batch(NodeNumber sender, std::span<const store::Mu
   if (unchecked_bytes_ < kUncheckedBatchesBytesMax) [[likely]]
     return true;
   unchecked_bytes_ = 0;
-  const member::ReplicaNeed need = need_of(sender, batch);
+  member::ReplicaNeed need = need_of(sender, batch);
+  need.bytes += copied;
   return need.bytes == 0 || take(need) || need.bytes <= MemoryNeed::kUncheckedMax;
 }
 

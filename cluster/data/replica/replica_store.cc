@@ -235,7 +235,7 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
     return layout_.partition_of(mutation.db) != partition ||
            raw(mutation.db) >= store_.databases() ||
            (mutation.kind == MutationKind::swap && !is_valid_swap(mutation)) ||
-           (mutation.kind == MutationKind::move_key &&
+           (store::has_source_db(mutation.kind) &&
             layout_.partition_of(mutation.other_db) != partition) ||
            mutation.version > kVersionMax || store::is_split(mutation.kind);
   };

@@ -147,7 +147,7 @@ void handle_copy(DataContext& context) {
   if (!context.require_memory(need)) return;
   const store::Type type = entry->type();
   store::Substitution substitution(context.writer());
-  target.copy(*entry, to);
+  target.copy_key(*entry, context.writer().db(), to);
   if (store::CommandText* const out = substitution.finish()) {
     out->command({"COPY", from.bytes, to.bytes, "DB",
                   std::to_string(raw(out->number_of(target.db()))), "REPLACE"});

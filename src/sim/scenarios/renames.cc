@@ -1,5 +1,5 @@
-// Scenario: a large list grows while it is renamed again and again, and moved to another database
-// and back. It always has exactly one name, keeps its expiry, and loses no element.
+// Scenario: a large list grows while it is renamed or copied again and again, and moved to another
+// database and back. It always has exactly one name, keeps its expiry, and loses no element.
 //
 // Frequent snapshots and a short backlog make the rename mutations meet snapshot walks and resyncs.
 #include <fmt/format.h>
@@ -31,7 +31,12 @@ end
 for round = 0, random % 2 do
   local to = (at + random % (#KEYS - 1)) % #KEYS + 1
   if random % 3 == 0 then redis.call('SET', KEYS[to], 'replaced') end
-  redis.call('RENAME', KEYS[at], KEYS[to])
+  if random % 7 < 2 then
+    redis.call('COPY', KEYS[at], KEYS[to], 'REPLACE')
+    redis.call('DEL', KEYS[at])
+  else
+    redis.call('RENAME', KEYS[at], KEYS[to])
+  end
   at = to
   if round == 0 then redis.call('RPUSH', KEYS[at], ARGV[1]) end
 end

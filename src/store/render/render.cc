@@ -85,6 +85,7 @@ class KeyRenderer {
       case MutationKind::put_collection:
       case MutationKind::rename:
       case MutationKind::move_key:
+      case MutationKind::copy_key:
         break;
       case MutationKind::split:
       case MutationKind::grouped_split:

@@ -57,7 +57,8 @@ void announce(Store& store, const HashedKey& key, const Mutation& mutation) {
     store.before_change(mutation.db, key, change);
   };
   Keyspace& db = store.db(mutation.db);
-  if (is_rename(mutation.kind) && store.find(source_db(mutation)) != nullptr) {
+  const bool takes_source = is_rename(mutation.kind) && mutation.kind != MutationKind::copy_key;
+  if (takes_source && store.find(source_db(mutation)) != nullptr) {
     store.before_change(source_db(mutation), db.hashed(mutation.value));
   }
   const Entry* const entry = db.find(key);

@@ -74,6 +74,7 @@ bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
       return apply_in_place(store, db, key, present, mutation);
     case MutationKind::rename:
     case MutationKind::move_key:
+    case MutationKind::copy_key:
       return apply_rename(store, db, key, present, mutation);
     case MutationKind::put_collection:
       if (is_member_table(mutation) && mutation.value.size() >= kFirstPieceBytesMin) {

@@ -26,12 +26,34 @@ bool writes_value(MutationKind kind) {
          kind == MutationKind::put_collection || is_rename(kind);
 }
 
+void put_copy(Store& store, const HashedKey& key, Entry* present, const Entry& source,
+              const Mutation& mutation) {
+  Keyspace& db = store.db(mutation.db);
+  const Version version = mutation.version;
+  const int64_t expire_at_ms = source.expire_at_ms();
+  const uint32_t access = access_of_applied(store, version, present);
+  if (source.type() == Type::string) {
+    const StringView value = source.string();
+    db.put_string(key,
+                  {.encoding = source.encoding(), .integer = value.integer, .bytes = value.bytes},
+                  version, expire_at_ms, access, present);
+    store.breath().copied(value.bytes.size());
+  } else if (source.is_large()) {
+    db.put_large(key, source.type(), source.large().clone(store.breath()), version, expire_at_ms,
+                 access, present, source.encoding());
+  } else {
+    db.put_block(key,
+                 {.type = source.type(), .encoding = source.encoding(), .block = source.block()},
+                 version, expire_at_ms, access, present);
+  }
+}
+
 }  // namespace
 
-bool emits_rename(const Store& store, const Entry& entry, DbIndex from) {
+bool emits_rename(const Store& store, const Entry& entry, DbIndex from, MutationKind kind) {
   const size_t bytes_min =
       QUORIS_LIMIT("store: small values use rename mutations", kRenamedBytesMin, size_t{0});
-  return entry.memory() >= bytes_min && store.allows_rename(from);
+  return entry.memory() >= bytes_min && store.allows_rename(from, kind);
 }
 
 bool has_rename(std::span<const Mutation> batch) {
@@ -46,6 +68,11 @@ bool apply_rename(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
   Entry* const source = source_keyspace->find(from);
   if (source == nullptr || source == present || source->version() != mutation.base_version) {
     return false;
+  }
+  if (mutation.kind == MutationKind::copy_key) {
+    QUORIS_REACHED("store: a copy mutation is applied");
+    put_copy(store, key, present, *source, mutation);
+    return true;
   }
   store.need_format(rename_format(mutation.kind));
   const uint32_t access = access_of_applied(store, mutation.version, present);

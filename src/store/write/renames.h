@@ -1,4 +1,4 @@
-// Rename mutations: RENAME and MOVE without the value's bytes in the log or on the network.
+// Rename mutations: RENAME, MOVE and COPY without the value's bytes in the log or on the network.
 //
 // A rename is the only mutation that reads one key and writes another. So it is valid only in a
 // store whose keys are all as of the same moment. That doesn't hold while the log is replayed over
@@ -23,8 +23,9 @@ namespace quoris::store {
   return kind == MutationKind::move_key ? DataFormat::key_moves : DataFormat::renames;
 }
 
-// Returns true if RENAME or MOVE of this entry is to emit a rename mutation instead of the value.
-[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from);
+// Returns true if RENAME, MOVE or COPY of this entry is to emit `kind` instead of the value.
+[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from,
+                                MutationKind kind = MutationKind::rename);
 
 [[nodiscard]] bool has_rename(std::span<const Mutation> batch);
 

@@ -152,6 +152,9 @@ class Writer {
   // Puts the value of `from`, its expiry and its encoding under the key `to` (COPY), in place of
   // what is there. `from` is an entry of any type in any database, and stays.
   void copy(const Entry& from, const HashedKey& to);
+  // The same for an entry of the database `from_db`, but it emits no large value. REQUIRES: `to`
+  // has not expired.
+  void copy_key(const Entry& from, DbIndex from_db, const HashedKey& to);
 
   // Tells subscribers of keyspace events.
   void notify(EventClass event_class, std::string_view name, std::string_view key) {

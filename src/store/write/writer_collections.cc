@@ -387,6 +387,21 @@ void Writer::copy(const Entry& from, const HashedKey& to) {
   put_block(to, block, expire_at_ms);
 }
 
+void Writer::copy_key(const Entry& from, DbIndex from_db, const HashedKey& to) {
+  if (sink_ == nullptr || !emits_rename(store_, from, from_db, MutationKind::copy_key)) {
+    return copy(from, to);
+  }
+  MutationSink* const sink = std::exchange(sink_, nullptr);
+  copy(from, to);
+  sink_ = sink;
+  emit({.kind = MutationKind::copy_key,
+        .other_db = from_db,
+        .base_version = from.version(),
+        .version = keyspace_.find(to)->version(),
+        .key = to.bytes,
+        .value = from.key()});
+}
+
 Entry& Writer::put_block(const HashedKey& key, const NewBlock& block, int64_t expire_at_ms) {
   Entry* present = find_live(key);
   const Version base = present == nullptr ? kNoVersion : present->version();

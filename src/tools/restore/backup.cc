@@ -211,7 +211,8 @@ Status Backup::find_copies() {
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
     if (is_journal_data(mutation, partitions_, layout())) return false;
-    if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
+    if (store::is_rename(mutation.kind) && mutation.value != mutation.key)
+      renamed_.emplace(mutation.value);
     if (mutation.key == store::kLinkMarkerKey) return true;
     return partitions_ > 0 && !layout().holds_keys(mutation.db);
   };

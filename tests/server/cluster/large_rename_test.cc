@@ -1,4 +1,4 @@
-// RENAME and MOVE of a large value log and replicate only the two names, where that is safe.
+// RENAME, MOVE and COPY of a large value log and replicate only the two names, where that is safe.
 #include <catch2/catch.hpp>
 
 #include "cluster/data/replicator.h"
@@ -58,13 +58,15 @@ TEST_CASE("large rename: MOVE logs the value only during a snapshot", "[server]"
   CHECK(machine.ask({"EVAL", kLengthInThirdDatabase, "1", "k"}) == ":300\r\n");
 }
 
-TEST_CASE("large rename: replicas follow MOVE without the value", "[server]") {
+TEST_CASE("large rename: replicas follow MOVE and COPY without the value", "[server]") {
+  const bool copies = GENERATE(false, true);
   ThreeMembers members;
   const std::string key = members.key_led_by(1);
   REQUIRE(members.ask(0, {"EVAL", kFill, "1", key}) == ":1\r\n");
   members.run(50);
   const uint64_t before = logged(members.machine(2));
-  REQUIRE(members.ask(0, {"MOVE", key, "3"}) == ":1\r\n");
+  REQUIRE((copies ? members.ask(0, {"COPY", key, key, "DB", "3"})
+                  : members.ask(0, {"MOVE", key, "3"})) == ":1\r\n");
   members.run(50);
   CHECK(logged(members.machine(2)) - before < 1'000);
   members.check_replicas();
