@@ -32,15 +32,14 @@ struct SnapshotWriter::Output {
   std::string directory;
   std::string temporary;
   std::string path;
-  uint64_t sync_bytes = 0;
   std::unique_ptr<File> file;
   uint64_t unsynced = 0;
 
-  Status write(std::span<const Block> blocks);
+  Status write(std::span<const Block> blocks, uint64_t sync_bytes);
   Status close();
 };
 
-Status SnapshotWriter::Output::write(std::span<const Block> blocks) {
+Status SnapshotWriter::Output::write(std::span<const Block> blocks, uint64_t sync_bytes) {
   if (file == nullptr) {
     if (Status removed = disk.remove(temporary); !removed) return removed;
     auto created = disk.open(temporary, Disk::Open::create);
@@ -53,14 +52,16 @@ Status SnapshotWriter::Output::write(std::span<const Block> blocks) {
     pieces.emplace_back(blocks[i].bytes.get(), blocks[i].size);
     size += blocks[i].size;
     const uint64_t end = blocks[i].offset + blocks[i].size;
-    if (i + 1 < blocks.size() && blocks[i + 1].offset == end) continue;
+    const bool ends_step = unsynced + size >= sync_bytes;
+    if (!ends_step && i + 1 < blocks.size() && blocks[i + 1].offset == end) continue;
     if (Status done = file->write_at(end - size, pieces); !done) return done;
     unsynced += std::exchange(size, 0);
     pieces.clear();
+    if (!ends_step) continue;
+    if (Status synced = file->sync(); !synced) return synced;
+    unsynced = 0;
   }
-  if (unsynced < sync_bytes) return ok();
-  unsynced = 0;
-  return file->sync();
+  return ok();
 }
 
 // All is durable, then the file gets its name, durably.
@@ -82,7 +83,6 @@ SnapshotWriter::SnapshotWriter(Disk& disk, store::Store& store, Options options,
                  .directory = options_.directory,
                  .temporary = join(options_.directory, options_.name + ".tmp"),
                  .path = join(options_.directory, options_.name),
-                 .sync_bytes = options_.sync_bytes,
                  .file = nullptr})) {
   QUORIS_ASSERT(options_.block_bytes <= kFramePayloadMax);
   QUORIS_ASSERT(options_.block_bytes >= MutationEncoder::kOverheadMax);
@@ -133,7 +133,7 @@ SnapshotWriter::Phase SnapshotWriter::step_and_write(size_t work_max) {
   // If a write fails, a job repeats it and reports the error.
   while (!waiting_.empty() && output_->file != nullptr &&
          output_->unsynced + waiting_.front().size < options_.sync_bytes &&
-         output_->write({&waiting_.front(), 1})) {
+         output_->write({&waiting_.front(), 1}, options_.sync_bytes)) {
     waiting_.pop_front();
   }
   pump();
@@ -329,7 +329,9 @@ void SnapshotWriter::pump() {
                                                  std::move_iterator(waiting_.end()));
     waiting_.clear();
     in_flight_ = blocks->size();
-    return submit([output = output_, blocks] { return output->write(*blocks); });
+    return submit([output = output_, blocks, sync_bytes = options_.sync_bytes] {
+      return output->write(*blocks, sync_bytes);
+    });
   }
   if (!has_end_) return;
   is_closing_ = true;

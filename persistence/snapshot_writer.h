@@ -40,6 +40,8 @@ struct SnapshotInfo {
 
 class SnapshotWriter : store::MutationSink, store::LongStringSink {
  public:
+  static constexpr uint64_t kSyncBytes = uint64_t{16} << 20;
+
   struct Options {
     std::string directory;
     std::string name;      // nobody else's: snapshot_name()
@@ -51,7 +53,7 @@ class SnapshotWriter : store::MutationSink, store::LongStringSink {
     size_t blocks_max = 16;
     // After so many bytes the file is synced, so that the last sync, and the log's beside it,
     // don't have to wait for all of it.
-    uint64_t sync_bytes = uint64_t{16} << 20;
+    uint64_t sync_bytes = kSyncBytes;
     size_t piece_bytes = store::StoreWalk::kPieceBytes;
     // Returns the bytes that may still be allocated. Without it, there is no limit.
     std::function<uint64_t()> free_memory = {};
@@ -80,6 +82,9 @@ class SnapshotWriter : store::MutationSink, store::LongStringSink {
   Phase step_and_write(size_t work_max);
 
   [[nodiscard]] Phase phase() const;
+
+  // Replaces Options::sync_bytes from the next job on.
+  void set_sync_bytes(uint64_t bytes) { options_.sync_bytes = bytes; }
 
   // REQUIRES: phase() is `through`; all that was emitted until step() said so stands before `end`,
   // and the log is fsynced up to there.

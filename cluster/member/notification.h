@@ -66,6 +66,8 @@ struct Notification {
     disk_level = 55,
     // The query of STATUS DISKS.
     disk_query = 56,
+    // The sender is writing a snapshot (src/server/storage/snapshot_stagger.h).
+    snapshot = 57,
     // Asks a former client master how far it has dismissed its clients.
     dismissal = 90,
     // Asks the client master for the members' offsets.

@@ -17,6 +17,7 @@ constexpr auto kGates = std::to_array<FeatureGate>({
     {.feature = Feature::long_epoch_history, .since = "0.7.0"},
     {.feature = Feature::reported_interruptions, .since = "0.7.0"},
     {.feature = Feature::copy_mutations, .since = "0.7.0"},
+    {.feature = Feature::staggered_snapshots, .since = "0.7.0"},
     {.feature = Feature::stored_number_reuse, .since = "0.4.0", .reads_stored_data = true},
     {.feature = Feature::stored_surplus_marks, .since = "0.5.0", .reads_stored_data = true},
     {.feature = Feature::stored_key_groups, .since = "0.6.0", .reads_stored_data = true},

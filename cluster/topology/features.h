@@ -23,6 +23,7 @@ enum class Feature : uint8_t {
   reported_interruptions,  // gossip's notes have the flag kInterrupted
   held_acknowledgements,   // the message FsyncNotice, and a primary reports its acknowledgements
   copy_mutations,          // the mutation copy_key
+  staggered_snapshots,     // the notification `snapshot`
   // Readers of stored data. These decide whether a map change is refused, and the changes in a
   // stored Raft log must replay with the result that they had, whichever releases ran then.
   stored_number_reuse,   // a new member may get the number of a former one

@@ -277,6 +277,17 @@ TEST_CASE("snapshot: a full node queues no blocks behind a running write", "[per
   }
 }
 
+TEST_CASE("snapshot: a job with many blocks syncs after each step", "[persistence]") {
+  SnapshotBench bench;
+  for (int i = 0; i < 1'000; ++i) bench.set(DbIndex{0}, std::to_string(i), std::string(100, 'v'));
+  SnapshotWriter::Options long_queue = options();
+  long_queue.blocks_max = 100;
+  const auto saved = bench.save(long_queue, kEnd);
+  REQUIRE(saved);
+  const uint64_t step_max = long_queue.sync_bytes + kFrameHeaderSize + long_queue.block_bytes;
+  CHECK(bench.disk().count(DiskOperation::sync) >= saved->bytes / step_max);
+}
+
 TEST_CASE("snapshot: a failed write within a huge element ends it", "[persistence]") {
   SnapshotBench bench;
   add_huge_entries(bench);

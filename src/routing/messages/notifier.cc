@@ -74,6 +74,8 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
       return observer.on_cluster_wide(notification);
     case Notification::Kind::disk_level:
       return storage.durability().space().receive(notification);
+    case Notification::Kind::snapshot:
+      return storage.durability().saving().stagger().on_announcement();
     case Notification::Kind::fsync:
       return answer_fsync(runtime, storage, shared, notification);
     case Notification::Kind::kill_reruns:

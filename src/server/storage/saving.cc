@@ -32,6 +32,10 @@ constexpr size_t kStepUnits = 64;
 // A slice of this length can fill all the blocks that may wait for the disk.
 constexpr uint64_t kLongSnapshotSliceNs = 2'000'000;
 
+// A commit's fsync waits while the disk takes a step of the snapshot. Smaller steps shorten that
+// wait, and limit the snapshot to one step per fsync.
+constexpr uint64_t kSmallSyncBytes = uint64_t{512} << 10;
+
 // The simulator slows some snapshots down, so that writes come between the pieces of a document or
 // a Bloom filter.
 constexpr size_t kSlowPieceBytes = size_t{16} << 10;
@@ -186,6 +190,8 @@ Status Saving::begin_anew(persistence::LogPosition end) {
 
 void Saving::begin(Kind kind, Waiter done) {
   enter(Phase::awaiting_log);
+  stagger_.end_wait();
+  stagger_.announce();
   kind_ = kind;
   if (done) waiters_.push_back(std::move(done));
   figures_.running_since_s = runtime_.now_us() / 1'000'000;
@@ -213,6 +219,7 @@ void Saving::begin_walk() {
        ++sequence) {
     name = persistence::snapshot_name(from, sequence);
   }
+  begin_ = from;
   changes_before_ = runtime_.stats().keyspace.changes;
   figures_.entries_total = durability_.keys();
   was_empty_ = durability_.is_empty();
@@ -259,6 +266,16 @@ void Saving::log_replica_states() {
   storage_.outbox().end_turn();
 }
 
+bool Saving::spares_commits(uint64_t now_ns) {
+  const persistence::LogPosition appended = durability_.log()->appended();
+  if (std::exchange(sliced_at_, appended) != appended) log_grew_ns_ = now_ns;
+  const bool do_commits_sync = runtime_.values().appendonly &&
+                               runtime_.values().appendfsync == AppendFsync::always &&
+                               now_ns < log_grew_ns_ + kNsPerSecond;
+  const bool outruns_log = persistence::distance(begin_, appended) <= writer_->figures().bytes / 2;
+  return do_commits_sync && outruns_log && !runtime_.is_stopping();
+}
+
 void Saving::slice(const TimeShare& share) {
   if (phase_ == Phase::starting) {
     enter(Phase::walking);
@@ -268,6 +285,8 @@ void Saving::slice(const TimeShare& share) {
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
   const bool is_long = share.is_left(kLongSnapshotSliceNs);
+  writer_->set_sync_bytes(spares_commits(began) && !is_long ? kSmallSyncBytes
+                                                            : SnapshotWriter::kSyncBytes);
   do {
     phase = is_long ? writer_->step_and_write(kStepUnits) : writer_->step(kStepUnits);
     if (phase != SnapshotWriter::Phase::walking) break;
@@ -456,6 +475,7 @@ void Saving::tick() {
     figures_.last_save_s = std::min(figures_.last_save_s, runtime_.now_us() / 1'000'000);
   }
   give_up_if_stuck();
+  if (is_running()) stagger_.announce();
   // While the log can't be written no snapshot becomes good.
   if (is_running() || durability_.log_fails()) return;
   if (runtime_.env().clock.monotonic_ns() < retry_at_ns_) return;
@@ -464,9 +484,19 @@ void Saving::tick() {
   // Nothing else might ask for one for as long as writes are refused because the last one failed.
   if (!refusal().empty()) return begin(Kind::snapshot, {});
   if (lost_before_) return begin(Kind::rewrite, {});
-  if (is_due_by_gap() || is_due_by_repair() || is_due_by_log()) return begin(Kind::rewrite, {});
+  if (is_due_by_gap() || is_due_by_repair()) return begin(Kind::rewrite, {});
   if (was_optional_ || durability_.space().wants_compaction()) return begin(Kind::rewrite, {});
-  if (is_due_by_save_points()) begin(Kind::snapshot, {});
+  const bool shortens_log = is_due_by_log();
+  if (!shortens_log && !is_due_by_save_points()) return stagger_.end_wait();
+  if (may_postpone() && stagger_.postpones([this] { tick(); })) return;
+  begin(shortens_log ? Kind::rewrite : Kind::snapshot, {});
+}
+
+bool Saving::may_postpone() const {
+  if (!runtime_.values().appendonly || durability_.is_empty()) return false;
+  if (durability_.space().is_scarce() || durability_.retention().is_tight()) return false;
+  return log_since_snapshot() < log_limit() + log_limit() / 2 ||
+         QUORIS_PLANTED("server: a postponed snapshot lets the log grow");
 }
 
 // What is appended counts only when there is a snapshot behind the gap: the one that was begun when
@@ -511,19 +541,23 @@ uint64_t Saving::kept_bytes() const {
   return bytes;
 }
 
-bool Saving::is_due_by_log() const {
-  const persistence::AppendLog* log = durability_.log();
+uint64_t Saving::log_limit() const {
   const SettingValues& values = runtime_.values();
-  if (log == nullptr || values.auto_aof_rewrite_percentage == 0) return false;
   // After a flush of everything the next one is small, and lets go of all that is there.
-  const bool is_empty = durability_.is_empty();
-  const uint64_t share = is_empty ? kEmptyBytesMax
-                                  : figures_.last_bytes / 100 *
-                                        static_cast<uint64_t>(values.auto_aof_rewrite_percentage);
+  const uint64_t share =
+      durability_.is_empty()
+          ? kEmptyBytesMax
+          : figures_.last_bytes / 100 * static_cast<uint64_t>(values.auto_aof_rewrite_percentage);
   // The log behind the snapshot before is kept as well: with half of the smallest size for each, it
   // takes as much as Redis's.
-  const uint64_t limit = std::max(share, values.auto_aof_rewrite_min_size / 2);
-  if (is_empty && figures_.last_bytes >= limit) return true;
+  return std::max(share, values.auto_aof_rewrite_min_size / 2);
+}
+
+bool Saving::is_due_by_log() const {
+  const persistence::AppendLog* log = durability_.log();
+  if (log == nullptr || runtime_.values().auto_aof_rewrite_percentage == 0) return false;
+  const uint64_t limit = log_limit();
+  if (durability_.is_empty() && figures_.last_bytes >= limit) return true;
   const uint64_t since = log_since_snapshot();
   if (since >= limit) return true;
   if (since >= std::max(limit / kTightFactor, kEmptyBytesMax) && durability_.retention().is_tight())

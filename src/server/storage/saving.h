@@ -31,6 +31,7 @@
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
 #include "persistence/snapshot_writer.h"
+#include "server/storage/snapshot_stagger.h"
 
 namespace quoris::server {
 
@@ -55,7 +56,7 @@ class Saving {
   static constexpr uint64_t kPauseUs = 1'000;
 
   Saving(Runtime& runtime, Storage& storage, Durability& durability)
-      : runtime_(runtime), storage_(storage), durability_(durability) {}
+      : runtime_(runtime), storage_(storage), durability_(durability), stagger_(runtime, storage) {}
 
   // Called once, after recovery.
   void begin_with(const persistence::Manifest& manifest,
@@ -129,6 +130,8 @@ class Saving {
 
   void log_advanced();
 
+  [[nodiscard]] SnapshotStagger& stagger() { return stagger_; }
+
   // The disk is well again: a snapshot that is due is not put off any more.
   void log_recovered() { retry_at_ns_ = 0; }
 
@@ -175,6 +178,8 @@ class Saving {
   void schedule_slice(uint64_t delay_us);
   void log_replica_states();
   void slice(const TimeShare& share);
+  // Returns true if the snapshot should sync in small steps, which makes it slower.
+  [[nodiscard]] bool spares_commits(uint64_t now_ns);
   void end_walk();
   void finished(const Result<persistence::SnapshotInfo>& info);
   void publish(const persistence::SnapshotInfo& info);
@@ -183,6 +188,10 @@ class Saving {
   void retry_when_there_is_room();
   void conclude(const Error* error);
   void give_up_if_stuck();
+  // Returns the growth of the log that makes a snapshot due.
+  [[nodiscard]] uint64_t log_limit() const;
+  // Returns true if neither data nor disk space is at risk while a due snapshot waits.
+  [[nodiscard]] bool may_postpone() const;
   [[nodiscard]] bool is_due_by_save_points() const;
   [[nodiscard]] bool is_due_by_log() const;
   [[nodiscard]] bool is_due_by_gap() const;
@@ -191,6 +200,7 @@ class Saving {
   Runtime& runtime_;
   Storage& storage_;
   Durability& durability_;
+  SnapshotStagger stagger_;
   persistence::Manifest manifest_;
   Phase phase_ = Phase::idle;
   std::unique_ptr<persistence::SnapshotWriter> writer_;  // set from `starting` to `closing`
@@ -200,11 +210,14 @@ class Saving {
   Kind next_kind_ = Kind::snapshot;
   std::vector<Waiter> waiters_;
   std::vector<Waiter> next_waiters_;
-  persistence::LogPosition end_{0};  // of the log when the walk ended
-  bool was_empty_ = false;           // there was no data when the walk that runs began
-  bool lacked_space_ = false;        // the last one failed, and space was known to be scarce
-  bool was_optional_ = false;        // and it was only to shorten a complete log
-  bool follows_repair_ = false;      // the log that was loaded has been repaired
+  persistence::LogPosition begin_{0};      // of the log when the walk began
+  persistence::LogPosition sliced_at_{0};  // of the log at the last slice
+  uint64_t log_grew_ns_ = 0;               // when a slice last found the log longer
+  persistence::LogPosition end_{0};        // of the log when the walk ended
+  bool was_empty_ = false;                 // there was no data when the walk that runs began
+  bool lacked_space_ = false;              // the last one failed, and space was known to be scarce
+  bool was_optional_ = false;              // and it was only to shorten a complete log
+  bool follows_repair_ = false;            // the log that was loaded has been repaired
   std::optional<persistence::LogPosition> flush_end_;  // of a flush while publishing
   uint64_t changes_before_ = 0;                        // of the walk that runs
   uint64_t retry_at_ns_ = 0;                           // none is begun by itself before
