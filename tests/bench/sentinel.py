@@ -1,4 +1,4 @@
-"""Three nodes beside Valkey with Sentinel: the table in README.md.
+"""Three nodes beside Valkey with Sentinel: a table in docs/performance.md.
 
 Run by `scripts/bench sentinel`; not a test. Needs root, for network namespaces. Each of three hosts
 runs a server, for Valkey also a sentinel, and an application (sentinel_writer.py). All servers log
