@@ -2,7 +2,7 @@
 //
 // Monotonic time is CLOCK_BOOTTIME, which counts suspend: leases rely on that. It is answered
 // in the vDSO like CLOCK_MONOTONIC (measured on a TSC machine: 22 ns each, wall clock 23 ns).
-// thread_cpu_ns() is a system call (400 ns): per turn and per slow command, not per command.
+// thread_cpu_ns() is a system call (400 ns): too slow for each command or turn.
 #pragma once
 
 #include "base/env.h"

@@ -100,11 +100,11 @@ Node::Node(const Parts& parts)
   runtime_.refresh_time();
   start_users();
   runtime_.note_start();
-  last_turn_cpu_ns_ = runtime_.env().clock.thread_cpu_ns();
+  const uint64_t cpu_ns = turn_meter_.start();
   settings_changed();
   storage_.note_startup_memory();
   tick();
-  expire_slice(TimeShare(runtime_.env().clock, last_turn_cpu_ns_));
+  expire_slice(TimeShare(runtime_.env().clock, cpu_ns));
 }
 
 Modules Node::assemble_modules() {
@@ -280,10 +280,9 @@ bool Node::wants_turn() const {
 
 void Node::note_turn() {
   storage_.resident_memory().end_turn();
-  const uint64_t cpu = runtime_.env().clock.thread_cpu_ns();
-  runtime_.stats().turn_cpu.record(cpu - last_turn_cpu_ns_);
-  runtime_.stats().turn_cpu_ns += cpu - last_turn_cpu_ns_;
-  last_turn_cpu_ns_ = cpu;
+  const uint64_t cpu_ns = turn_meter_.end_turn();
+  runtime_.stats().turn_cpu.record(cpu_ns);
+  runtime_.stats().turn_cpu_ns += cpu_ns;
   ++runtime_.stats().turns;
 }
 

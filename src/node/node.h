@@ -20,6 +20,7 @@
 #include "monitoring/verdict/condition_reporter.h"
 #include "monitoring/verdict/fsync_policy.h"
 #include "monitoring/verdict/room_reporter.h"
+#include "node/turn_meter.h"
 #include "view/cluster_replies.h"
 
 namespace quoris::server {
@@ -184,7 +185,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;
-  uint64_t last_turn_cpu_ns_ = 0;
+  TurnMeter turn_meter_{runtime_.env().clock};
   bool in_turn_ = false;
   bool abort_stop_ = false;
   std::vector<std::function<void()>> on_stop_failed_;
