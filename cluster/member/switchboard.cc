@@ -1,6 +1,7 @@
 #include "cluster/member/switchboard.h"
 
 #include <string>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -8,17 +9,34 @@
 
 namespace quoris::member {
 
+namespace {
+
+// Under load, control still sees within a few turns what the server has told it.
+constexpr uint32_t kSkippedTurnsMax = 16;
+
+}  // namespace
+
 // --- a turn -------------------------------------------------------------------------------------
 
 void Switchboard::run_turn() {
   control_->begin_turn();
   if (!is_breathing_) dispatch_events();
   bus_.receive(is_breathing_ ? bus::Bus::Serve::control_only : bus::Bus::Serve::all);
-  control_->end_turn();
+  if (!may_skip_control()) {
+    has_control_event_ = false;
+    skipped_turns_ = 0;
+    control_->end_turn();
+  }
   if (data_ == nullptr || is_breathing_) return;
   dispatch_events();
   data_->run_turn();
   bus_.flush();
+}
+
+// Data frames give control no work, and its deadlines have a timer.
+bool Switchboard::may_skip_control() {
+  return std::exchange(has_data_frame_, false) && !has_control_event_ && !control_->wants_turn() &&
+         ++skipped_turns_ <= kSkippedTurnsMax;
 }
 
 bool Switchboard::wants_turn() const {
@@ -40,12 +58,17 @@ void Switchboard::end_breath() {
 // --- bus callbacks -------------------------------------------------------------------------------
 
 std::optional<bus::Notice> Switchboard::admit(const bus::PeerFacts& peer) {
+  has_control_event_ = true;
   return control_->admit(peer);
 }
 
-void Switchboard::on_refused(const bus::RefusalReport& report) { control_->on_refused(report); }
+void Switchboard::on_refused(const bus::RefusalReport& report) {
+  has_control_event_ = true;
+  control_->on_refused(report);
+}
 
 void Switchboard::on_link_up(bus::PeerId peer, bus::LinkKind link) {
+  has_control_event_ = true;
   if (link == bus::LinkKind::control) return control_->on_link_up(peer, link);
   const NodeNumber member = bus_.number_of(peer);
   if (data_ == nullptr || member == topology::kNoNode) return;
@@ -54,6 +77,7 @@ void Switchboard::on_link_up(bus::PeerId peer, bus::LinkKind link) {
 }
 
 void Switchboard::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
+  has_control_event_ = true;
   if (link == bus::LinkKind::control) return control_->on_link_down(peer, link, reason);
   const auto known = up_.find({peer, link});
   if (known == up_.end()) return;
@@ -74,6 +98,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   const bus::RowInfo* row = data_ != nullptr && !words.empty()
                                 ? bus::find_row(data_->messages(), words.front())
                                 : nullptr;
+  (row == nullptr ? has_control_event_ : has_data_frame_) = true;
   if (row == nullptr && BusyNodes::takes(words)) return busy_->on_message(from, words);
   if (row == nullptr) return control_->on_message(from, words);
   if (row->link != from.link) {

@@ -61,6 +61,7 @@ class Switchboard final : private bus::BusOwner {
   void on_refused(const bus::RefusalReport& report) override;
   void on_room(bus::PeerId peer, bus::LinkKind link) override;
 
+  [[nodiscard]] bool may_skip_control();
   [[nodiscard]] bool has_events() const;
   [[nodiscard]] bool may_report_lease() const;
   void dispatch_events();
@@ -71,6 +72,11 @@ class Switchboard final : private bus::BusOwner {
   DataPath* data_ = nullptr;
   BusyNodes* busy_ = nullptr;
   bool is_breathing_ = false;
+
+  // --- since control's last turn
+  bool has_control_event_ = false;
+  uint32_t skipped_turns_ = 0;
+  bool has_data_frame_ = false;  // in this turn
 
   // The links that the data path can send on. They are keyed by peer id, because the bus may have
   // forgotten the node number by the time a link goes down.
