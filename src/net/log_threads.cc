@@ -1,18 +1,22 @@
 #include "net/log_threads.h"
 
+#include <sys/eventfd.h>
+
 #include <utility>
 
 #include "base/assert.h"
 
 namespace quoris::net {
 
-LogThreads::LogThreads(EventLoop& loop) : wakeup_(make_uv_handle<uv_async_t>()) {
-  const int status = uv_async_init(loop.raw(), wakeup_.get(), [](uv_async_t* wakeup) {
-    static_cast<LogThreads*>(wakeup->data)->deliver();
-  });
+LogThreads::LogThreads(EventLoop& loop)
+    : wakeup_(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)), poll_(make_uv_handle<uv_poll_t>()) {
+  QUORIS_ASSERT(wakeup_);
+  const int status = uv_poll_init(loop.raw(), poll_.get(), wakeup_.get());
   QUORIS_ASSERT(status == 0);
-  wakeup_->data = this;
-  uv_unref(as_handle(wakeup_.get()));
+  poll_->data = this;
+  uv_poll_start(poll_.get(), UV_READABLE,
+                [](uv_poll_t* poll, int, int) { static_cast<LogThreads*>(poll->data)->deliver(); });
+  uv_unref(as_handle(poll_.get()));
 }
 
 LogThreads::~LogThreads() {
@@ -26,7 +30,7 @@ LogThreads::~LogThreads() {
 
 void LogThreads::submit(Disk::LogJob job, std::function<void(Status)> done) {
   // Only pending jobs keep the loop alive.
-  if (++pending_ == 1) uv_ref(as_handle(wakeup_.get()));
+  if (++pending_ == 1) uv_ref(as_handle(poll_.get()));
   {
     const std::scoped_lock lock(mutex_);
     queued_.push_back({.job = std::move(job), .done = std::move(done)});
@@ -64,21 +68,25 @@ void LogThreads::serve() {
       work.result = work.job.sync();
       lock.lock();
     }
+    const bool is_first = finished_.empty();
     finished_.splice(finished_.end(), own);
     lock.unlock();
-    uv_async_send(wakeup_.get());
+    if (is_first) eventfd_write(wakeup_.get(), 1);
   }
 }
 
 // Runs in the poll phase, so the turn of this iteration is still to come.
 void LogThreads::deliver() {
+  // The counter is cleared first, so a job that misses this delivery causes another one.
+  eventfd_t count = 0;
+  eventfd_read(wakeup_.get(), &count);
   std::list<Work> finished;
   {
     const std::scoped_lock lock(mutex_);
     finished.swap(finished_);
   }
   for (; !finished.empty(); finished.pop_front()) {
-    if (--pending_ == 0) uv_unref(as_handle(wakeup_.get()));
+    if (--pending_ == 0) uv_unref(as_handle(poll_.get()));
     finished.front().done(std::move(finished.front().result));
   }
 }

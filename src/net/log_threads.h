@@ -19,6 +19,7 @@
 
 #include "base/disk.h"
 #include "net/event_loop.h"
+#include "net/file_descriptor.h"
 #include "net/uv_handle.h"
 
 namespace quoris::net {
@@ -45,7 +46,9 @@ class LogThreads {
   void serve();
   void deliver();
 
-  UvPtr<uv_async_t> wakeup_;
+  // An eventfd. With uv_async_t, the loop spins until the thread that woke it has run again.
+  FileDescriptor wakeup_;
+  UvPtr<uv_poll_t> poll_;
   std::vector<uv_thread_t> threads_;
   size_t pending_ = 0;  // submitted and not delivered
 

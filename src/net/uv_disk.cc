@@ -400,8 +400,7 @@ void UvDisk::submit(std::function<Status()> job, std::function<void(Status)> don
 void UvDisk::submit_log(LogJob job, std::function<void(Status)> done) {
   QUORIS_ASSERT(done != nullptr);
   if (is_process_copy()) return;
-  if (log_threads_ == nullptr) log_threads_ = std::make_unique<LogThreads>(loop_);
-  log_threads_->submit(std::move(job), std::move(done));
+  log_threads_.submit(std::move(job), std::move(done));
 }
 
 }  // namespace quoris::net

@@ -64,7 +64,7 @@ class UvDisk final : public Disk {
   EventLoop& loop_;
   std::optional<Owner> owner_;
   std::unordered_set<Work*> pending_;
-  std::unique_ptr<LogThreads> log_threads_;  // from the first job on
+  LogThreads log_threads_{loop_};
 };
 
 }  // namespace quoris::net
