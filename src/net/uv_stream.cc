@@ -94,7 +94,7 @@ Result<std::unique_ptr<UvStream>> UvStream::open_tcp(EventLoop& loop, FileDescri
   if (const int status = uv_tcp_open(&self->socket_->tcp, socket.get()); status != 0) {
     return uv_error("cannot accept a connection", status);
   }
-  static_cast<void>(socket.release());
+  self->descriptor_ = socket.release();
   return self;
 }
 
@@ -105,7 +105,7 @@ Result<std::unique_ptr<UvStream>> UvStream::open_unix(EventLoop& loop, FileDescr
   if (const int status = uv_pipe_open(&self->socket_->pipe, socket.get()); status != 0) {
     return uv_error("cannot accept a connection", status);
   }
-  static_cast<void>(socket.release());
+  self->descriptor_ = socket.release();
   return self;
 }
 
@@ -384,11 +384,6 @@ std::string UvStream::local_address() const {
   if (getsockname(descriptor(), reinterpret_cast<sockaddr*>(&address), &length) != 0) return "?:0";
   if (unix_) return unix_text(reinterpret_cast<const sockaddr_un&>(address), length);
   return SocketAddress::from(reinterpret_cast<const sockaddr*>(&address)).text();
-}
-
-int UvStream::descriptor() const {
-  uv_os_fd_t descriptor = -1;
-  return uv_fileno(as_handle(socket_.get()), &descriptor) == 0 ? descriptor : -1;
 }
 
 bool UvStream::is_local() const { return unix_ || peer_.is_loopback(); }

@@ -74,7 +74,9 @@ class UvStream final : public Stream, private Deferred {
   void half_close() override;
   [[nodiscard]] std::string peer_address() const override;
   [[nodiscard]] std::string local_address() const override;
-  [[nodiscard]] int descriptor() const override;
+
+  [[nodiscard]] int descriptor() const override { return descriptor_; }
+
   [[nodiscard]] bool is_local() const override;
 
   [[nodiscard]] bool is_unix() const override { return unix_; }
@@ -131,6 +133,7 @@ class UvStream final : public Stream, private Deferred {
   SendQueue send_queue_;
   uint64_t read_turn_ = 0;
   uint32_t read_bytes_ = 0;  // in read_turn_
+  int descriptor_ = -1;      // a copy of the handle's, which is rarely in the cache for a reply
   SocketAddress peer_;
   State state_ = State::open;
   bool unix_ = false;

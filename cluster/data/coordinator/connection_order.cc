@@ -33,9 +33,10 @@ uint32_t stays_before_return() {
 // --- the lists ----------------------------------------------------------------------------------
 
 ConnectionOrder::Connection* ConnectionOrder::find(uint64_t id) {
-  if (last_found_ != nullptr && last_found_->id == id) return last_found_;
+  Connection*& cached = found_[id % found_.size()];
+  if (cached != nullptr && cached->id == id) return cached;
   const auto found = connections_.find(id);
-  return last_found_ = found == connections_.end() ? nullptr : &found->second;
+  return cached = found == connections_.end() ? nullptr : &found->second;
 }
 
 ConnectionOrder::Connection& ConnectionOrder::at(uint64_t id) {
@@ -575,7 +576,7 @@ void ConnectionOrder::on_fork() {
 void ConnectionOrder::prune() {
   const uint64_t now_us = context_.now_us();
   const bool has_hints = context_.hint_delivery().hints().size() > 0;
-  last_found_ = nullptr;
+  found_.fill(nullptr);
   if (!has_uncertain_joins()) uncertain_joins_.clear();
   for (auto next = connections_.begin(); next != connections_.end();) {
     Connection& connection = next->second;

@@ -14,6 +14,7 @@
 // docs/internals/requests.md, "Order of a connection".
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -184,8 +185,8 @@ class ConnectionOrder {
   Context& context_;
   Coordinator* coordinator_;
   std::unordered_map<uint64_t, Connection> connections_;
-  Connection* last_found_ = nullptr;
-  std::vector<uint64_t> due_;  // the connections that advance() scans
+  std::array<Connection*, 1024> found_{};  // a cache of `connections_`, by the low bits of the id
+  std::vector<uint64_t> due_;              // the connections that advance() scans
   // The connections whose parked script waits for a refusal, which ends nothing in their list.
   std::vector<uint64_t> next_turn_;
   // For each script that was redirected: how many more calls must stay before it returns.

@@ -1,6 +1,7 @@
 #include "server/connection/replies.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/assert.h"
@@ -9,6 +10,7 @@
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/keyspace/prefetch.h"
 
 namespace quoris::server {
 namespace {
@@ -18,6 +20,14 @@ namespace {
 constexpr size_t kStrangersOutputMax = 16UL * 1024;
 
 constexpr std::string_view kUncertainHead = "-UNCERTAIN ";
+
+// Prefetches for the sessions behind the first, whose write to its socket hides the wait.
+void prefetch_ahead(std::span<Session* const> sessions) {
+  if (sessions.size() > 2) store::prefetch_range(&sessions[2]->output());
+  if (sessions.size() < 2) return;
+  store::prefetch(sessions[1]->output().queue.get());
+  store::prefetch_head(&sessions[1]->stream(), store::kCacheLine);
+}
 
 }  // namespace
 
@@ -244,7 +254,9 @@ void Replies::flush() {
   // Closing a session puts nothing into this list while it is walked: marks are taken first.
   std::vector<Session*> marked;
   marked.swap(marked_);
-  for (Session* session : marked) {
+  for (size_t i = 0; i < marked.size(); ++i) {
+    prefetch_ahead(std::span(marked).subspan(i));
+    Session* const session = marked[i];
     session->output().is_marked = false;
     flush(*session);
     session->go_on_reading();
