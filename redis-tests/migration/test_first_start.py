@@ -72,6 +72,7 @@ class FirstStart(unittest.TestCase):
     def test_a_dump_is_loaded_once(self):
         names = ("--dbfilename", "shop.rdb")
         node = self.check_loads(self.leave_files(*names), *names, *AOF)
+        self.assertNotIn("no effect", node.output())
         self.assertEqual(call(node, "INCR", "n"), 42)
         node.kill()
         node = self.start(*names, *AOF)

@@ -40,6 +40,13 @@ std::string explained(const SettingRow& row, std::string_view reason) {
   return fmt::format("{}; allowed: {}", reason, allowed);
 }
 
+// These settings say how the first start reads Redis's files (program/redis_files.cc).
+bool is_for_first_start(std::string_view name) {
+  constexpr std::string_view kNames[] = {"aof-load-truncated", "appenddirname", "appendfilename",
+                                         "dbfilename"};
+  return std::ranges::count(kNames, to_lower(name)) > 0;
+}
+
 // Redis's own file says `daemonize yes`, and the unit that starts it takes that back with a flag.
 bool is_taken_back(const Assignment& assignment, std::span<const Assignment> later) {
   const SettingRow* row = find_setting(assignment.name);
@@ -214,7 +221,7 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     if (changes_nothing_here(assignment.name, assignment.words)) {
       const bool is_new =
           std::ranges::find(without_effect, assignment.name) == without_effect.end();
-      if (is_new) without_effect.push_back(assignment.name);
+      if (is_new && !is_for_first_start(assignment.name)) without_effect.push_back(assignment.name);
       keep_without_effect(assignment.name, join_strings(assignment.words, " "));
       continue;
     }

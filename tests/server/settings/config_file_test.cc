@@ -171,7 +171,9 @@ TEST_CASE("config file: what changes nothing here is one warning, what it relies
   Settings settings{command_table()};
   REQUIRE(
       settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 1\n"
-                               "rdbcompression no\ncluster-enabled no\ntimeout 5\n")));
+                               "rdbcompression no\ncluster-enabled no\ntimeout 5\n"
+                               "dbfilename shop.rdb\nappendfilename shop.aof\n"
+                               "appenddirname shop\naof-load-truncated no\n")));
   CHECK(settings.warnings() ==
         std::vector<std::string>{"ignoring Redis settings that have no effect in Quoris: "
                                  "rdbcompression, socket-mark-id, io-threads, cluster-enabled"});
