@@ -1,7 +1,7 @@
 """Statements of README.md and docs/guarantees.md; docs/internals/guarantees.md lists more."""
 
 from support.cluster import DOWN_S, RETURN_S, ClusterTest
-from support.harness import start_quoris
+from support.harness import start_quoris, wait_until
 
 OK = "+OK\r\n"
 NO_MAJORITY = "^-(UNCERTAIN|UNAVAILABLE|NOPRIMARY)"
@@ -32,15 +32,19 @@ class Healthy(ClusterTest):
         self.assertFalse(is_local("CONSISTENCY", "QUORUM", "GET", "key"))
         self.assertFalse(is_local("EVAL_RO", "return redis.call('GET', KEYS[1])", 1, "key"))
 
-    def test_waitaof_returns_zeros_where_it_does_not_wait(self):
-        node = self.cluster(3).nodes[0]
-        node.call("SET", "key", "value")
-        self.assertEqual(node.call("WAITAOF", 1, 2, 0), [1, 2])
-        self.assertEqual(node.call("WAITAOF", 0, 0, 0), [0, 0])
-        self.assertEqual(node.call("EVAL", "return redis.call('WAITAOF', 1, 2, 0)", 0), [0, 0])
-        node.call("MULTI")
-        node.call("WAITAOF", 1, 2, 0)
-        self.assertEqual(node.call("EXEC"), [[0, 0]])
+    def test_without_waiting_the_primary_counts_what_it_knows(self):
+        primary = self.cluster(3, "--partitions", "1").primary_first("key")[0]
+        client = self.enterContext(primary.client())
+        wait = ("WAITAOF", 1, 2, 0)
+        script = "return redis.call(unpack(ARGV))"
+        client.call("SET", "key", "value")
+        for words in (("WAITAOF", 0, 0, 0), ("EVAL", script, 0, *wait)):
+            wait_until(lambda words=words: client.call(*words) == [1, 2], "all count", RETURN_S)
+        self.assertEqual(client.pipeline([("MULTI",), wait, ("EXEC",)])[-1].plain(), [[1, 2]])
+        # No replica has a write before its script or transaction has ended.
+        self.assertEqual(client.call("EVAL", "redis.call('INCR', 'n') " + script, 0, *wait), [0, 0])
+        queue = [("MULTI",), ("INCR", "n"), ("EVAL", script, 0, *wait), ("EXEC",)]
+        self.assertEqual(client.pipeline(queue)[-1].plain(), [2, [0, 0]])
 
     def test_wait_does_not_count_a_follower(self):
         cluster = self.cluster(3)

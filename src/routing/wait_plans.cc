@@ -70,6 +70,16 @@ AckCount fewest_held(Responses answers, const ReplicaWait& wait) {
   return fewest.value_or(AckCount());
 }
 
+// Returns true if this node is the primary of all data, and holds its lease.
+bool leads_all_data(Runtime& runtime) {
+  return runtime.partitions() == 1 && runtime.replication()->is_led_here(PartitionIndex{0}) &&
+         runtime.cluster()->has_lease();
+}
+
+AckCount count_held_here(Runtime& runtime, const ReplicaWait& wait) {
+  return count_held(runtime.replication()->held_acknowledgements(PartitionIndex{0}), wait);
+}
+
 class ReplicaWaitPlan final : public Plan {
  public:
   ReplicaWaitPlan(const ReplicaWait& wait, Runtime* runtime) : runtime_(runtime), wait_(wait) {}
@@ -78,8 +88,7 @@ class ReplicaWaitPlan final : public Plan {
     if (!take_acknowledged_writes(context)) return probe(context);
     note_scope(context);
     known_.replicas = replicas_at(Level::quorum, context.map, wait_);
-    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
-    if (leads_only_partition()) return go_beyond_quorum(context, {});
+    if (leads_only_partition() || wait_.is_met_by(known_)) return go_beyond_quorum(context, {});
     if (!runtime_->replication()->supports(topology::Feature::held_acknowledgements))
       return probe(context);
     asks_primaries_ = true;
@@ -104,9 +113,9 @@ class ReplicaWaitPlan final : public Plan {
       return *std::move(check);
     }
     known_.replicas = replicas_at(level_, context.map, wait_);
-    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
+    if (level_ != Level::all) return go_beyond_quorum(context, {});
     // If ALL was not enough, WAIT asks for more replicas than exist, so wait for its timeout.
-    return level_ == Level::all ? pause(kHangUpCheckUs) : go_beyond_quorum(context, {});
+    return wait_.is_met_by(known_) ? step::Reply{timeout_reply()} : pause(kHangUpCheckUs);
   }
 
   [[nodiscard]] std::string timeout_reply() const override {
@@ -138,9 +147,7 @@ class ReplicaWaitPlan final : public Plan {
   }
 
   [[nodiscard]] bool leads_only_partition() const {
-    return runtime_ != nullptr && partition_count_ == 1 &&
-           runtime_->replication()->is_led_here(PartitionIndex{0}) &&
-           runtime_->cluster()->has_lease();
+    return runtime_ != nullptr && partition_count_ == 1 && leads_all_data(*runtime_);
   }
 
   void note_scope(const PlanContext& context) {
@@ -160,13 +167,9 @@ class ReplicaWaitPlan final : public Plan {
   // REQUIRES: a quorum has the connection's writes.
   Step go_beyond_quorum(const PlanContext& context, Responses answers) {
     const AckCount held =
-        leads_only_partition()
-            ? count_held(runtime_->replication()->held_acknowledgements(PartitionIndex{0}), wait_)
-            : fewest_held(answers, wait_);
-    if (wait_.is_met_by(held)) {
-      known_ = held;
-      return step::Reply{timeout_reply()};
-    }
+        leads_only_partition() ? count_held_here(*runtime_, wait_) : fewest_held(answers, wait_);
+    known_ = {.primaries = held.primaries, .replicas = std::max(known_.replicas, held.replicas)};
+    if (wait_.is_met_by(known_)) return step::Reply{timeout_reply()};
     if (wait_.needs_fsync) {
       tally_.emplace(context.map, probed_);
       return ask_fsync();
@@ -273,6 +276,19 @@ void ReplicaWait::write_reply(resp::ReplyWriter& reply, const AckCount& count) c
     reply.integer(count.primaries);
   }
   reply.integer(count.replicas);
+}
+
+AckCount known_acknowledgements(Runtime& runtime, const Session& session, const ReplicaWait& wait) {
+  const auto& writes = session.acknowledged_writes;
+  // The writes of a growing segment are not in `open_writes` yet.
+  const bool has_open_work = session.open_writes > 0 || session.open_slots() > 0;
+  if (has_open_work && !QUORIS_PLANTED("wait: an open write counts")) return {};
+  if (writes.needs_probe || runtime.replication()->is_cut_off()) return {};
+  // A primary of a later epoch has every write that a quorum has acknowledged.
+  if (leads_all_data(runtime)) return count_held_here(runtime, wait);
+  const topology::ClusterMap& map = runtime.cluster()->map();
+  if (writes.map != LogIndex{0} && writes.map != map.version) return {};
+  return {.replicas = replicas_at(Level::quorum, map, wait)};
 }
 
 std::unique_ptr<Plan> plan_replica_wait(const ReplicaWait& wait, Runtime* runtime) {

@@ -26,6 +26,11 @@ struct ReplicaWait {
   void write_reply(resp::ReplyWriter& reply, const AckCount& count) const;
 };
 
+// Returns the counts that this node knows without asking. They are zero while a quorum may lack a
+// write of the session. REQUIRES: the node has shared data.
+[[nodiscard]] AckCount known_acknowledgements(Runtime& runtime, const Session& session,
+                                              const ReplicaWait& wait);
+
 // Both commands probe at QUORUM, unless the replies to the connection's writes say as much. If the
 // acknowledgements that the primaries hold are too few, WAIT then probes at ALL, and WAITAOF asks
 // the nodes for an fsync. Without a `runtime` they always probe. See docs/internals/requests.md.

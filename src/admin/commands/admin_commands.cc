@@ -117,7 +117,10 @@ void wait_for_copies(NodeContext& context, const ReplicaWait& request) {
   const AckCount known{.primaries =
                            is_single && context.node().storage.durability().is_synced() ? 1 : 0};
   if (request.is_met_by(known) || !context.may_block()) {
-    return request.write_reply(context.reply(), known);
+    return request.write_reply(
+        context.reply(), shared == nullptr ? known
+                                           : known_acknowledgements(context.node().runtime,
+                                                                    context.session(), request));
   }
   if (shared == nullptr) return wait_on_single_node(context, request);
   shared->router().driver().run(

@@ -39,7 +39,7 @@ TEST_CASE("wait: a write at QUORUM has already answered WAIT 1", "[sim][stories]
   Fixture f(node);
   f.cluster.with_network_partition({node}, [&] {
     CHECK_FALSE(f.waits("WAIT 1 0"));
-    CHECK(f.client.replies() == "1");
+    CHECK(f.client.replies() == (node == kSequencer ? "2" : "1"));
     CHECK(f.client.ask("WAIT 1 100") == "0");  // without a new write, it probes
   });
 }
@@ -51,6 +51,39 @@ TEST_CASE("wait: the primary counts the acknowledgements that it holds", "[sim][
     CHECK_FALSE(f.waits(command));
     CHECK(f.client.replies() == (command == "WAIT 2 0" ? "2" : "1 2"));
   });
+}
+
+TEST_CASE("wait: a command that does not wait reports what its node knows", "[sim][stories]") {
+  const Role node = GENERATE(kSequencer, kReplica1, kCoordinator);
+  const std::string known = node == kSequencer ? "2" : "1";
+  Fixture f(node);
+  CHECK(f.client.ask("WAIT 0 0") == known);
+  CHECK(f.client.ask("WAIT 1 0") == known);
+  CHECK(f.client.ask("WAIT 1 0") == known);  // after a probe
+  CHECK(f.client.ask("WAITAOF 0 0 0") == (node == kSequencer ? "1 2" : "0 0"));
+  f.client.expect("MULTI", "OK");
+  f.client.expect("WAIT 2 0", "QUEUED");
+  CHECK(f.client.ask("EXEC") == known);
+}
+
+std::string count_behind(const std::string& write, const std::string& wait, Role client_at) {
+  Fixture f(client_at);
+  const Hold& change = f.cluster.hold<data::Change, data::ChangeWithResults>(kSequencer, kReplicas);
+  f.client.send(write);
+  f.client.send(wait);
+  f.cluster.release(change);
+  return f.client.replies();
+}
+
+TEST_CASE("wait: it counts nothing while a quorum may lack a write", "[sim][stories]") {
+  for (const Role node : {kSequencer, kCoordinator}) {
+    for (const char* wait : {"WAIT 0 0", R"lua(EVAL "return redis.call('WAIT', 2, 0)" 0)lua"}) {
+      CHECK(count_behind("INCR x", wait, node) == "2, 0");
+      CHECK(count_behind("CONSISTENCY ONE INCR x", wait, node) == "2, 0");
+    }
+    tell("wait: an open write counts",
+         [&] { return count_behind("INCR x", "WAIT 0 0", node) == "2, 0"; });
+  }
 }
 
 TEST_CASE("wait: a replica that lags is waited for", "[sim][stories]") {
@@ -70,7 +103,9 @@ bool probes_after_write_at_one(Role client_at) {
   f.client.expect("CONSISTENCY ONE INCR x", "2");
   const bool has_waited = f.waits("WAIT 1 0");
   f.cluster.release(change);
-  return f.client.replies() == "1" && has_waited;
+  // The primary counts both replicas if their acknowledgements arrive together.
+  const std::string count = f.client.replies();
+  return has_waited && (count == "1" || (count == "2" && client_at == kSequencer));
 }
 
 // The fault point ends one write in 16 at once. The map may change during a whole timeout.

@@ -148,7 +148,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if ((command->may_change_data() || exec_.sequenced() != nullptr) &&
       !memory_.admit(*command, arguments))
     return kNoMemoryForCommand;
-  has_written_ = has_written_ || command->has(command::write);
+  if (command->has(command::write)) has_written_ = session_.acknowledged_writes.needs_probe = true;
   if (command->spec->handler == nullptr && command->has(command::admin) &&
       exec_.sequenced() != nullptr) {
     // Its effect could not be undone. The script runs again, so nobody sees this error.

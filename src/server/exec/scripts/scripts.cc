@@ -70,6 +70,17 @@ bool has_memory_for_arguments(MemoryGuard* guard, std::span<const std::string_vi
   return bytes < MemoryBudget::kSmallHolderBytes || make_room(guard, {.allocated = bytes});
 }
 
+// WAIT in a script is about its client's writes. Those of another node's client are unknown here.
+void pass_on_acknowledged_writes(const Caller& caller, Session& script) {
+  const Session* const client = caller.client_session();
+  if (client == nullptr || caller.in_exec() || client->open_writes > 0 ||
+      client->open_slots() > 0) {
+    script.acknowledged_writes.needs_probe = true;
+  } else {
+    script.acknowledged_writes = client->acknowledged_writes;
+  }
+}
+
 }  // namespace
 
 const Attachment* find_attached_script(std::span<const AttachmentPtr> scripts,
@@ -184,6 +195,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, std::strin
   session_->keeps_expired = caller.keeps_expired;
   session_->bound_by = caller.bound_by;
   session_->is_limited = caller.bound_by != nullptr;
+  pass_on_acknowledged_writes(caller, *session_);
   // An outer scope is that of a request that may be redirected, or of the sequencer's run.
   const bool has_outer_scope = exec_.undo().is_active();
   caller.may_redirect = caller.may_redirect && has_outer_scope;
