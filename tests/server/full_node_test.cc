@@ -11,6 +11,7 @@ namespace quoris::server::full_node_test {
 namespace {
 
 constexpr int kEntries = 9000;
+constexpr int kJobs = 200;
 
 // Its margin above the data limit has room for about 6,000 pending entries.
 struct FullNode {
@@ -23,6 +24,7 @@ struct FullNode {
     client.ask({"SET", "session", "v", "EX", "1000"});
     client.ask({"HSET", "hash", "new", "v", "old", "v"});
     client.ask({"HEXPIRE", "hash", "1000", "FIELDS", "1", "old"});
+    for (int i = 0; i < kJobs; ++i) client.ask({"RPUSH", "queue", std::string(1000, 'j')});
     const std::string value(50'000, 'x');
     for (int i = 0; client.ask({"SET", std::to_string(i), value}) == "+OK\r\n"; ++i) {
       REQUIRE(i < 1000);
@@ -62,6 +64,32 @@ TEST_CASE("full node: pending entries stop growing, and consumers still drain th
   }
   for (int i = 0; !full.read("lazy", std::to_string(i)).starts_with("-OOM"); ++i) REQUIRE(i < 100);
   CHECK(full.excess() < 1000);
+}
+
+TEST_CASE("full node: workers move jobs, unless maxmemory is set", "[budget]") {
+  FullNode full;
+  TestClient& client = full.client;
+  full.use_up_margin();
+  const char* const script = "return redis.call('LMOVE', 'queue', 'taken', 'LEFT', 'LEFT')";
+  CHECK(client.ask({"EVAL", script, "0"}).starts_with("$1000"));
+  CHECK(client.ask({"LMOVE", "queue", "taken", "LEFT", "RIGHT"}).starts_with("$1000"));
+  CHECK(client.ask({"BLMOVE", "queue", "taken", "LEFT", "RIGHT", "1"}).starts_with("$1000"));
+  CHECK(client.ask({"RPOPLPUSH", "queue", "taken"}).starts_with("$1000"));
+  CHECK(client.ask({"BRPOPLPUSH", "queue", "taken", "1"}).starts_with("$1000"));
+  CHECK(client.ask({"RPUSH", "queue", "job"}).starts_with("-OOM"));
+
+  REQUIRE(full.node.set("maxmemory", "1mb"));
+  CHECK(client.ask({"RPOPLPUSH", "queue", "taken"}).starts_with("-OOM command not allowed"));
+}
+
+TEST_CASE("full node: moves into ever new lists stop at the limit for consumers", "[budget]") {
+  FullNode full;
+  const auto move = [&full](int number) {
+    return full.client.ask({"RPOPLPUSH", "queue", fmt::format("{:03000}", number)});
+  };
+  full.use_up_margin();
+  for (int i = 0; !move(i).starts_with("-OOM"); ++i) REQUIRE(i < kJobs);
+  CHECK(full.excess() < 4000);
 }
 
 TEST_CASE("full node: a first TTL needs the margin, and what adds nothing always runs",

@@ -20,7 +20,11 @@ bool move_item(DataContext& context, ListEnd from, ListEnd to) {
   const store::ListView list(*entry);
   const store::StringView item = list.at(from == ListEnd::head ? 0 : list.size() - 1);
   const uint64_t bytes = item.size();
-  if (!context.require_memory({.allocated = 3 * bytes, .logged = bytes, .replied = bytes})) {
+  // The item leaves its source, so only the destination's overhead is new.
+  constexpr uint64_t kOverheadBytes = 64;
+  const uint64_t growth = kOverheadBytes + (there == nullptr ? target.bytes.size() : 0);
+  if (!context.require_growth(growth, Growth::consumer) ||
+      !context.require_memory({.allocated = 3 * bytes, .logged = bytes, .replied = bytes})) {
     return true;
   }
   reply_element(context, item);

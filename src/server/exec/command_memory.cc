@@ -62,6 +62,12 @@ bool finds_node_full(Exec& exec, Storage& storage, DbIndex db) {
          (exec.sequenced() == nullptr && !storage.memory_limit().replicas_have_room(db));
 }
 
+bool moves_on_full_node(const Runtime& runtime, const command::CommandSpec& spec) {
+  // No other list command has both a source and a destination.
+  return spec.group == command::CommandGroup::list && spec.keys.size() == 2 &&
+         runtime.values().maxmemory == 0;
+}
+
 bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction) {
   const Admission admission{transaction};
   admission_ = &admission;
@@ -83,6 +89,11 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 }
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
+  // Idle workers may have taken the last free memory, and must still get small jobs.
+  if (moves_on_full_node(parts_.runtime, *parts_.command.spec) &&
+      peak_of(need) < MemoryBudget::kSmallHolderBytes) {
+    return parts_.exec.client_memory().take(parts_.caller.client_session(), peak_of(need));
+  }
   if (!has_room(peak_of(need)) && !evict_for(need) && !parts_.storage.budget().take(peak_of(need)))
     return false;
   parts_.storage.budget().release_free_pages_for(need.allocated);

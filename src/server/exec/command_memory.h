@@ -42,6 +42,10 @@ struct Transaction;
 // Only then is a short write without the flag `denyoom` ever refused.
 [[nodiscard]] bool finds_node_full(Exec& exec, Storage& storage, DbIndex db);
 
+// Returns true for LMOVE and its relatives, unless `maxmemory` is set, at which Redis refuses them.
+// Reliable workers take their jobs that way, so they run despite `denyoom`, as Growth::consumer.
+[[nodiscard]] bool moves_on_full_node(const Runtime& runtime, const command::CommandSpec& spec);
+
 class CommandMemory final : public MemoryGuard, private ChainCap {
  public:
   struct Parts {

@@ -490,7 +490,8 @@ std::string Dispatcher::data_error(const DiskDemand& demand, DbIndex db) {
     error = disk_refusal(storage_, db, demand);
   const bool may_grow =
       (flags & command::denyoom) == 0 || storage_.memory_limit().replicas_have_room(db);
-  if (error.empty() && !may_grow) error = errors::kOutOfMemory;
+  if (error.empty() && !may_grow && !moves_on_full_node(runtime_, *demand.command.spec))
+    error = errors::kOutOfMemory;
   if (requires_replicas(runtime_.values()) && (flags & command::write) != 0) [[unlikely]] {
     if (error.empty() && lacks_good_replicas(runtime_, db)) error = errors::kTooFewReplicas;
   }
@@ -511,7 +512,7 @@ std::string Dispatcher::data_error(const DiskDemand& demand, DbIndex db) {
   const SequencedRun* const run = exec_.sequenced();
   is_out_of_memory_ =
       run != nullptr ? run->refusals.is_out_of_memory : !storage_.memory_limit().make_room();
-  if (is_out_of_memory_ && (flags & command::denyoom) != 0) {
+  if (is_out_of_memory_ && (flags & command::denyoom) != 0 && !moves_on_full_node(runtime_, spec)) {
     return std::string(errors::kOutOfMemory);
   }
   if (gate.refuses(GateAction::write)) [[unlikely]] {

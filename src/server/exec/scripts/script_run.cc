@@ -15,6 +15,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/disk_refusal.h"
 #include "server/exec/exec.h"
 #include "server/exec/flush_log.h"
@@ -260,7 +261,8 @@ std::string ScriptRun::state_against(const command::Command& command, Arguments 
     refusal = disk_refusal(storage_, session_.db, {command, command.spec->flags, arguments});
   }
   if (!refusal.empty()) return std::string(refusal);
-  const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
+  const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit ||
+                        moves_on_full_node(runtime_, *command.spec);
   if (may_grow) return {};
   const bool has_full_replica = run == nullptr &&
                                 !storage_.memory_limit().replicas_have_room(session_.db) &&
