@@ -425,6 +425,10 @@ void RequestReader::give_back(Work* work) noexcept {
   FreeList<Work, kPooledMax>::put(work);
 }
 
+void RequestReader::free_pool() {
+  while (Work* const work = FreeList<Work, kPooledMax>::take()) Work::destroy(work);
+}
+
 void RequestReader::release() noexcept { give_back(std::exchange(work_, nullptr)); }
 
 std::span<char> RequestReader::prepare() {

@@ -61,6 +61,9 @@ class RequestReader {
   RequestReader& operator=(const RequestReader&) = delete;
   ~RequestReader();
 
+  // Frees the buffers that this thread keeps for reuse.
+  static void free_pool();
+
   // Room for the next read: at least 1 byte, usually kReadSize, and for a bulk string that is
   // under way enough to end it with few reads (grown by doubling, never the whole of what a
   // client merely promised). Invalidated by every other call that is not const.

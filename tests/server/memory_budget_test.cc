@@ -126,6 +126,56 @@ TEST_CASE("memory budget: a burst of clients takes no buffer for each", "[budget
   CHECK(clients.back().received().starts_with(":2000\r\n"));
 }
 
+TEST_CASE("memory budget: a read that brings no input takes no buffer", "[budget]") {
+  TestNode node;
+  TestClient worker = node.connect();
+  worker.ask({"BLPOP", "jobs", "0"});
+  CHECK_FALSE(worker.session().read_buffer().empty());
+  CHECK(worker.session().input_memory() == 0);
+}
+
+TEST_CASE("memory budget: paused clients give up their spare input before any is shed",
+          "[budget]") {
+  constexpr size_t kClients = 250;
+  BudgetedNode small;
+  small.node.connect().ask({"CLIENT", "PAUSE", "1000", "WRITE"});
+  std::vector<TestClient> clients;
+  clients.reserve(kClients);
+  for (size_t i = 0; i < kClients; ++i) {
+    clients.push_back(small.node.connect());
+    clients.back().ask({"BLPOP", "jobs", "0"});
+  }
+  small.node.host().heap_bytes = small.budget.ceiling() + kMiB;
+  small.node.connect().ask({"PING"});
+  for (TestClient& client : clients) {
+    REQUIRE_FALSE(client.stream().destroyed);
+    REQUIRE(client.session().input_memory() < 4096);
+  }
+}
+
+TEST_CASE("memory budget: new connections share a reserve once memory is used up", "[budget]") {
+  constexpr size_t kReserved = 64;
+  const std::string refusal = "-OOM this node has no memory for another connection\r\n";
+  BudgetedNode small;
+  TestClient regular = small.node.connect();
+  regular.ask({"BLPOP", "jobs", "0"});
+  small.node.host().heap_bytes = small.budget.ceiling();
+  std::vector<TestClient> reserve;
+  reserve.reserve(kReserved);
+  for (size_t i = 0; i < kReserved; ++i) reserve.push_back(small.node.connect());
+  reserve[5].ask({"BLPOP", "jobs", "0"});
+
+  for (const size_t replaced : {5U, 0U}) {
+    reserve.push_back(small.node.connect());
+    CHECK(reserve.back().ask({"DEL", "key"}) == ":0\r\n");
+    CHECK(reserve[replaced].received() == refusal);
+    CHECK(reserve[replaced].stream().destroyed);
+  }
+  for (TestClient& client : reserve) client.send("PI");
+  CHECK(small.node.connect().received() == refusal);
+  CHECK_FALSE(regular.stream().destroyed);
+}
+
 TEST_CASE("memory budget: send queues count until they have drained", "[budget]") {
   fails_with("memory: send queues do not count");
   BudgetedNode small;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,24 @@ namespace {
 
 // A smaller limit is taken for this one, or nobody could connect and correct it.
 constexpr uint64_t kLeastLimit = 128UL * 1024;
+
+// The reserve lets an operator into a node that idle connections have filled.
+constexpr size_t kReservedConnections = 64;
+constexpr uint64_t kReservedBytes = kReservedConnections * MemoryNeed::kUncheckedMax;
+
+constexpr std::string_view kNoMemoryForClient =
+    "-OOM this node has no memory for another connection\r\n";
+
+// Returns true if closing the session loses no reply, and leaves no command half done.
+bool is_replaceable(Session& session) {
+  if (session.is_inner || session.is_follower || session.closing() || session.open_writes > 0 ||
+      session.open_slots() > 0 || session.output_memory() > 0 ||
+      session.stream().send_queue() > 0) {
+    return false;
+  }
+  if (session.is_blocked()) return !session.blocked().is_taking && !session.blocked().is_for_work;
+  return session.is_idle() && session.reader().buffered() == 0;
+}
 
 uint64_t limit_of(const SettingValues& values) {
   int64_t limit = values.maxmemory_clients;
@@ -150,12 +169,44 @@ void ClientMemory::note_refused_reply(Session& session, uint64_t bytes) {
   if (unread > std::max(bytes, MemoryBudget::kSmallHolderBytes)) shed(session);
 }
 
-// Data alone never fills the heap, and a few connections are always left to administrators.
-bool ClientMemory::has_room_for_connection() {
-  constexpr size_t kAlwaysAccepted = 64;
-  if (connections_.clients().count() < kAlwaysAccepted || budget_.shortage() == 0) return true;
-  shed_all_kinds();
-  return budget_.shortage() <= draining_bytes() + budget_.promised();
+// --- new connections -----------------------------------------------------------------------------
+
+bool ClientMemory::admit_connection(Stream& stream) {
+  const auto count = static_cast<uint32_t>(connections_.clients().count());
+  regular_connections_ =
+      has_room_beside_reserve() ? count + 1 : std::min(regular_connections_, count);
+  if (count < regular_connections_ + kReservedConnections) return true;
+  Session* const replaced = find_replaceable();
+  refuse_connection(replaced == nullptr ? stream : replaced->stream());
+  if (replaced != nullptr) replaced->close_now();
+  return replaced != nullptr;
+}
+
+bool ClientMemory::has_room_beside_reserve() {
+  if (budget_.shortage(kReservedBytes) > 0) resp::RequestReader::free_pool();
+  return budget_.free_garbage_for(kReservedBytes) ||
+         budget_.shortage(kReservedBytes) <= draining_bytes() + budget_.promised() ||
+         budget_.take(kReservedBytes);
+}
+
+// A blocked client goes first, and then the one that has been idle for the longest time.
+Session* ClientMemory::find_replaceable() const {
+  std::vector<Session*> sessions = connections_.clients().all();
+  sessions.erase(sessions.begin(), sessions.begin() + regular_connections_);
+  std::erase_if(sessions, [](Session* each) { return !is_replaceable(*each); });
+  const auto first = std::ranges::min_element(sessions, {}, [](const Session* each) {
+    return std::tuple(each->no_evict, !each->is_blocked(), each->last_active_ms);
+  });
+  return first == sessions.end() ? nullptr : *first;
+}
+
+void ClientMemory::refuse_connection(Stream& stream) {
+  ++runtime_.stats().connections_rejected;
+  storage_.memory_incidents().report(MemoryAction::refused, {.address = stream.peer_address()}, {},
+                                     "no memory is left for a new connection");
+  ByteChain bytes;
+  bytes.append(kNoMemoryForClient);
+  stream.write(std::move(bytes));
 }
 
 // --- shedding ------------------------------------------------------------------------------------
@@ -205,6 +256,7 @@ void ClientMemory::list_holders(std::vector<MemoryHolder>& holders) {
 
 void ClientMemory::shed_all_kinds() {
   small_grants_ = 0;
+  if (budget_.shortage() > 0) resp::RequestReader::free_pool();
   if (!budget_.take(0)) shed_stalled();
 }
 
@@ -212,7 +264,11 @@ void ClientMemory::shed_all_kinds() {
 // with its session.
 void ClientMemory::shed_stalled() {
   uint64_t passing = draining_bytes() + budget_.promised();
-  for (const Session* session : connections_.clients().all()) {
+  for (Session* session : connections_.clients().all()) {
+    // A short command that has to wait needs only a little of its buffer.
+    const bool waits =
+        session->is_waiting() && session->progress.planned == 0 && !session->is_inner;
+    if (waits && session != asker_) session->reader().shrink();
     if (session->closes_now()) passing += session->held_memory() + send_queue_of(*session);
   }
   if (budget_.shortage() <= passing ||

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/byte_chain.h"
+#include "base/stream.h"
 #include "server/storage/memory_budget.h"
 
 namespace quoris::command {
@@ -64,7 +65,9 @@ class ClientMemory final : private MemoryHolders {
   // Disconnects a session whose unread replies are larger than the reply that it was refused.
   void note_refused_reply(Session& session, uint64_t bytes);
 
-  [[nodiscard]] bool has_room_for_connection();
+  // Returns true if a new connection may open. Otherwise it has been told why not. Connections for
+  // which no memory is left share a small reserve, in which a new one replaces one that waits.
+  [[nodiscard]] bool admit_connection(Stream& stream);
 
   // Sheds holders while the heap is above the ceiling.
   void shed_excess() {
@@ -92,6 +95,9 @@ class ClientMemory final : private MemoryHolders {
  private:
   void list_holders(std::vector<MemoryHolder>& holders) override;
   [[nodiscard]] bool take_from_others(Session* session, uint64_t bytes);
+  [[nodiscard]] bool has_room_beside_reserve();
+  [[nodiscard]] Session* find_replaceable() const;
+  void refuse_connection(Stream& stream);
   void shed_all_kinds();
   void shed_stalled();
 
@@ -115,6 +121,7 @@ class ClientMemory final : private MemoryHolders {
   uint64_t small_grants_ = 0;  // bytes granted above the ceiling since the last shed_stalled()
   const Session* asker_ = nullptr;
   bool is_delivering_ = false;
+  uint32_t regular_connections_ = 0;  // all sessions beyond this number are in the reserve
 };
 
 }  // namespace quoris::server

@@ -11,7 +11,6 @@
 #include "server/connection/connections.h"
 #include "server/connection/dismissal.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -23,8 +22,6 @@ constexpr int64_t kShrinkAfterMs = 2'000;
 constexpr uint64_t kRefuseNs = kNsPerSecond;
 
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
-constexpr std::string_view kNoMemoryForClient =
-    "-OOM this node has no memory for another connection\r\n";
 constexpr std::string_view kProtected =
     "-DENIED Redis is running in protected mode because protected mode is enabled and no "
     "password is set for the default user. In this mode connections are only accepted from the "
@@ -69,18 +66,12 @@ bool Clients::admit(Stream& stream) {
   if (values.protected_mode && connections_.owner().needs_no_password() && !stream.is_local()) {
     return refuse(kProtected);
   }
-  if (!connections_.client_memory().has_room_for_connection()) {
-    const std::string address = stream.peer_address();
-    connections_.storage().memory_incidents().report(MemoryAction::refused, {.address = address},
-                                                     {}, "no memory is left for a new connection");
-    return refuse(kNoMemoryForClient);
-  }
   if (count_on_all_ports() >= static_cast<size_t>(values.maxclients)) guests_->displace_one();
   return true;
 }
 
 StreamHandler* Clients::accept_at(ClientPort port, std::unique_ptr<Stream> stream) {
-  if (!admit(*stream)) return nullptr;
+  if (!admit(*stream) || !connections_.client_memory().admit_connection(*stream)) return nullptr;
   ++runtime_.stats().connections_received;
   Session& session = open(std::move(stream));
   session.port = port;

@@ -1,6 +1,7 @@
 #include "server/connection/session.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/assert.h"
 #include "base/log_limiter.h"
@@ -25,6 +26,10 @@ bool may_log_greeting(uint64_t now_ns) {
   static LogLimiter limiter;
   return limiter.may_log("greeting", now_ns);
 }
+
+// A session without input reads into this buffer, and takes its own only once bytes have arrived.
+// Otherwise thousands of hang-ups in one turn would take a buffer each.
+thread_local std::array<char, resp::RequestReader::kReadSize> first_input;
 
 }  // namespace
 
@@ -98,11 +103,12 @@ std::span<char> Session::read_buffer() {
     connections_.replies().mark(*this);
     return {};
   }
-  return reader_.prepare();
+  return reader_.memory() == 0 ? first_input : reader_.prepare();
 }
 
 void Session::on_read(size_t count) {
   if (closing_) return;
+  if (reader_.memory() == 0) std::copy_n(first_input.data(), count, reader_.prepare().data());
   read_this_turn_ += count;
   last_active_ms = runtime().now_ms();
   NodeStats& stats = runtime().stats();
@@ -334,7 +340,8 @@ size_t Session::held_memory() const {
 }
 
 size_t Session::stalled_memory() const {
-  const bool is_served = !reader_.commands().empty() && !is_blocked() && !postponed_;
+  const bool is_served =
+      is_running() || (!reader_.commands().empty() && !is_blocked() && !postponed_);
   const size_t usual_input =
       is_served ? std::min(reader_.memory(), 2 * resp::RequestReader::kReadSize) : 0;
   return held_memory() - usual_input - (output_.bytes.memory() - output_.bytes.size());

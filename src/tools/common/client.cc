@@ -25,7 +25,9 @@ Status Client::handshake_step(std::initializer_list<std::string_view> words,
 Status Client::judge_handshake(const Result<resp::Value>& reply, std::string_view failure) {
   if (!reply) return reply.error();
   const std::string_view error = resp::error_in(*reply);
-  const bool is_turned_away = error.starts_with("ERR max number") || error.starts_with("DENIED");
+  const bool is_turned_away =
+      error.starts_with("ERR max number") || error.starts_with("DENIED") ||
+      error.starts_with("OOM this node has no memory for another connection");
   if (resp::passes(error) || is_turned_away) return connection_->close(error);
   // The TLS port and the cluster port explain themselves, and then hang up.
   if (error.starts_with("ERR this ") && error.find(" port") != std::string_view::npos) {
