@@ -115,6 +115,23 @@ TEST_CASE("primary reads: the request of a replica confirms the epoch", "[sim][s
        .replication_factor = 5}));
 }
 
+TEST_CASE("primary reads: a replica's SCAN needs no map check of either node", "[sim][stories]") {
+  ScriptedCluster cluster({.is_unsplit = true});
+  Connection& reader = cluster.connect(kReplica1);
+  reader.expect("HSET x field 1", "1");
+  reader.expect("EXPIRE x 1000", "1");
+  cluster.run();
+  cluster.hold<data::MapCheckRequest>(kSequencer, kReplicas);
+  cluster.hold<data::MapCheckRequest>(kReplica1, {kSequencer, kReplica2});
+  for (const std::string command : {"SCAN 0", "HSCAN x 0", "TTL x", "HKEYS x",
+                                    "EVAL_RO \"return redis.call('HLEN', 'x')\" 0"}) {
+    CAPTURE(command);
+    reader.send(command);
+    REQUIRE(reader.has_reply());
+    CHECK_FALSE(reader.replies().starts_with('-'));
+  }
+}
+
 bool is_write_retried(Role reader_at) {
   Fixture f(reader_at);
   const Hold& changes = f.hold_changes();
