@@ -221,7 +221,7 @@ void Bundles::on_close() {
   Backpressure& backpressure = parts_.shared.backpressure();
   bundle->group = parts_.driver.reply_groups().join(
       session, first_slot_, backpressure.open_requests(), began_ns_, nullptr, last_command_);
-  bundle->cost = backpressure.open_segment(session, bundle->size(), journal_.bytes());
+  bundle->cost = backpressure.open_segment(session, bundle->size(), 0, journal_.bytes());
   parts_.driver.begin_writes(session, journal_.writes());
   member::Requests& requests = parts_.shared.replication().requests();
   member::Command command = bundle->size() == 1 ? journal_.command_at(0) : journal_.bundle();

@@ -64,6 +64,7 @@ bool add_declared_keys(const command::Command& command, std::span<const std::str
 void SegmentJournal::restart(const Session& session, PartitionIndex partition) {
   content_.restart(RemoteRequestKind::command, session);
   entries_.clear();
+  scripts_.clear();
   header_bytes_ = bytes();
   connection_ = raw(session.id());
   writes_ = 0;
@@ -91,6 +92,20 @@ void SegmentJournal::add(const Entry& entry, Session& session,
   if (!entry.is_read) ++writes_;
 }
 
+void SegmentJournal::add_script(const Entry& entry, Session& session,
+                                std::span<const std::string_view> arguments, Script&& script) {
+  if (scripts_.empty()) {
+    user_header_.clear();
+    if (session.bound_by != nullptr && !QUORIS_PLANTED("segments: a retried script has no user")) {
+      user_header_ =
+          RemoteRequestWriter(RemoteRequestKind::command, session, session.bound_by).take();
+    }
+  }
+  add(entry, session, arguments);
+  scripts_.push_back(std::move(script));
+  entries_.back().script = static_cast<uint8_t>(scripts_.size());
+}
+
 // Later work waits for writes of a lower rank, so the lowest ranks count. The level tells the lane
 // whether a command at QUORUM or above has completed.
 member::Command SegmentJournal::summary() const {
@@ -98,6 +113,7 @@ member::Command SegmentJournal::summary() const {
   command.connection = connection_;
   command.partition = partition_;
   command.is_read = writes_ == 0;
+  command.runs_script = !scripts_.empty();
   command.order.is_strict = is_strict_;
   command.read = levels_.read;
   command.write = writes_ < entries_.size() ? levels_.read : Level::one;
@@ -128,13 +144,21 @@ member::Command SegmentJournal::bundle() const {
 
 member::Command SegmentJournal::command_at(size_t index) const {
   const Entry& entry = entries_[index];
+  const Script* const script = entry.script == 0 ? nullptr : &scripts_[entry.script - 1];
   std::string content;
+  Attachments attachments;
   if (entry.may_retry) {
     const size_t begin = index == 0 ? header_bytes_ : entries_[index - 1].content_end;
-    content.append(content_.bytes(), 0, header_bytes_);
+    if (script != nullptr) content = user_header_;
+    if (content.empty()) content.append(content_.bytes(), 0, header_bytes_);
     content.append(content_.bytes(), begin, entry.content_end - begin);
     if (entry.is_exec) set_request_kind(content, RemoteRequestKind::transaction);
     if (entry.is_watch) set_request_kind(content, RemoteRequestKind::empty);
+    if (script != nullptr) set_script_options(content, script->options);
+    if (script != nullptr && script->body != nullptr &&
+        !QUORIS_PLANTED("segments: a retried script has no body")) {
+      attachments.push_back(script->body);
+    }
   }
   return {.connection = connection_,
           .partition = partition_,
@@ -142,6 +166,8 @@ member::Command SegmentJournal::command_at(size_t index) const {
           .write = entry.write,
           .is_read = entry.is_read,
           .content = std::move(content),
+          .attachments = std::move(attachments),
+          .runs_script = script != nullptr,
           .may_block = entry.may_block && !QUORIS_PLANTED("segments: a lost pop does not block"),
           .order = {.rank = entry.rank, .lower_rank = entry.lower_rank, .is_strict = is_strict_}};
 }

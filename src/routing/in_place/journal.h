@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/attachment.h"
 #include "base/byte_chain.h"
 #include "routing/plan.h"
 #include "routing/remote_request.h"
@@ -51,6 +52,13 @@ class SegmentJournal {
     bool is_watch = false;  // it keeps its versions, so its retry is an empty request
     bool may_retry = true;
     bool may_block = false;
+    uint8_t script = 0;  // set by the journal: for a script, its number among them, from 1
+  };
+
+  // What the retry of a script needs besides its words.
+  struct Script {
+    AttachmentPtr body;  // the script that an EVALSHA has found, or null
+    ScriptOptions options;
   };
 
   // The replies of a segment, divided in front of the first -UNCERTAIN.
@@ -64,6 +72,13 @@ class SegmentJournal {
   // Adds a command, or for an EXEC the session's transaction.
   void add(const Entry& entry, Session& session, std::span<const std::string_view> arguments);
 
+  // Adds a script or a function call.
+  void add_script(const Entry& entry, Session& session, std::span<const std::string_view> arguments,
+                  Script&& script);
+
+  // Lets go of the scripts' bodies. Only restart() may follow.
+  void drop_scripts() { scripts_.clear(); }
+
   [[nodiscard]] std::span<const Entry> entries() const { return entries_; }
 
   [[nodiscard]] PartitionIndex partition() const { return partition_; }
@@ -72,10 +87,13 @@ class SegmentJournal {
 
   [[nodiscard]] uint32_t writes() const { return writes_; }
 
+  [[nodiscard]] size_t scripts() const { return scripts_.size(); }
+
   [[nodiscard]] size_t bytes() const { return content_.bytes().size(); }
 
   [[nodiscard]] size_t memory() const {
-    return content_.bytes().capacity() + entries_.capacity() * sizeof(Entry);
+    return content_.bytes().capacity() + entries_.capacity() * sizeof(Entry) +
+           scripts_.capacity() * sizeof(Script) + user_header_.capacity();
   }
 
   // Returns a command without content that stands for all entries in the connection's order.
@@ -91,6 +109,8 @@ class SegmentJournal {
  private:
   RemoteRequestWriter content_;  // the header, and the rest of each entry's request
   std::vector<Entry> entries_;
+  std::vector<Script> scripts_;
+  std::string user_header_;  // the header for scripts, if ACL rules restrict the connection's user
   size_t header_bytes_ = 0;
   uint64_t connection_ = 0;
   uint32_t writes_ = 0;

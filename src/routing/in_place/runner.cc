@@ -15,6 +15,7 @@
 #include "cluster/member/replication.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
+#include "routing/replica_reader.h"
 #include "routing/shared_data.h"
 #include "routing/slot_checks.h"
 #include "routing/tracing/tracer.h"
@@ -73,10 +74,26 @@ bool has_all_keys_in(Runtime& runtime, PartitionIndex partition, const InPlaceRu
   return runtime.partitions() == 1 && !is_limited_before_split(runtime, call.session);
 }
 
+bool calls_script(const command::Command& command) {
+  return command.spec->group == command::CommandGroup::scripting &&
+         command.spec->handler != nullptr;
+}
+
 // For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
-bool may_be_single_entry(const command::Command& command) {
+// With several, a script's retry could be redirected to the sequencer.
+bool may_be_single_entry(Runtime& runtime, const Session& session,
+                         const command::Command& command) {
+  if (calls_script(command))
+    return runtime.partitions() == 1 && !Scripts::is_debugged(session, command);
   return may_be_segment_entry(command) ||
          (command.has(command::readonly) && command.spec->split != command::Split::none);
+}
+
+// A script waits for more than other work of its rank, so it has its own admission.
+size_t admission_index(const member::OrderedWork& work) {
+  const bool has_own = work.kind == member::Work::script &&
+                       !QUORIS_PLANTED("segments: a script is admitted like a command");
+  return 2 * size_t{raw(work.order.rank)} + (has_own ? 1 : 0);
 }
 
 bool has_only_segment_entries(const Transaction& transaction) {
@@ -87,8 +104,8 @@ bool has_only_segment_entries(const Transaction& transaction) {
 
 // Returns true if the command is an entry, or has a fixed reply and changes only the connection's
 // transaction.
-bool may_follow_segment(Session& session, const command::Command& command) {
-  if (may_be_single_entry(command)) return true;
+bool may_follow_segment(Runtime& runtime, Session& session, const command::Command& command) {
+  if (may_be_single_entry(runtime, session, command)) return true;
   if (!session.in_multi()) {
     const std::string_view name = command.spec->name;
     return command.has(command::watches) || name == "MULTI" || name == "UNWATCH";
@@ -119,7 +136,7 @@ InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
 // --- which commands -----------------------------------------------------------------------------
 
 bool InPlaceRunner::keeps_growing(Session& session, const command::Command* command) {
-  if (command != nullptr && may_follow_segment(session, *command) &&
+  if (command != nullptr && may_follow_segment(parts_.runtime, session, *command) &&
       (std::exchange(is_order_checked_, true) ||
        parts_.driver.may_start(session, member::Work::command))) {
     return true;
@@ -171,11 +188,14 @@ bool InPlaceRunner::append(const Call& call) {
   Session& session = call.session;
   const command::Command& command = call.command;
   const member::OrderedWork work{
+      .kind = calls_script(command) ? member::Work::script : member::Work::request,
       .partition = segments_.partition(),
       .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
   const auto run = admit_next(session, work, write_level(session.consistency));
   if (!run || !run_entry(call, work, *run)) return false;
   if (command.has(command::readonly)) ++appended_reads_;
+  if (work.kind == member::Work::script)
+    ReplicaReader::after_route(session, command, Route::in_place);
   return true;
 }
 
@@ -187,7 +207,8 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
     return false;
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
-  const bool is_entry = may_have_segments(session) && may_be_single_entry(call.command);
+  const bool is_entry =
+      may_have_segments(session) && may_be_single_entry(parts_.runtime, session, call.command);
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
   return parts_.shared.tracer().run_in_place(work.partition, [&] {
@@ -301,12 +322,12 @@ std::optional<member::LocalRun> InPlaceRunner::admit_next(Session& session,
   const bool is_usual =
       write == write_level(session.consistency) && work.order.lowest_rank() == rank;
   std::optional<member::LocalRun> run;
-  if (is_usual && admitted_[raw(rank)]) [[likely]] {
+  if (is_usual && admitted_[admission_index(work)]) [[likely]] {
     run = parts_.replication.requests().continue_run(work.partition, session.consistency.read,
                                                      write, rank == WriteRank::none);
   } else if (!parts_.replication.is_cut_off()) {
     run = admit(session, work, write);
-    if (is_usual) admitted_[raw(rank)] = true;
+    if (is_usual) admitted_[admission_index(work)] = true;
   }
   if (!run) segments_.close();
   return run;
@@ -347,8 +368,10 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
   const bool is_appended = segments_.is_growing();
   // A reply that will most likely stay in the output is written straight to it. But the command may
   // also cause an invalidation that is redirected to this session, which a retry must not replace.
+  // Other clients run during a long script, so its reply lies apart too.
   const bool stays = is_appended || (run.is_read && run.read != Level::quorum);
-  const bool is_apart = !stays || parts_.exec.tracking().is_on();
+  const bool runs_script = work.kind == member::Work::script;
+  const bool is_apart = !stays || runs_script || parts_.exec.tracking().is_on();
   const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
   size_t begin = out.size();
   ByteChain apart;
@@ -383,6 +406,8 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
     begin = out.size();
     out.splice(std::move(apart));
   }
+  SegmentJournal::Script script;
+  if (runs_script) script = retry_of_script(call);
   segments_.add({.before = run.before,
                  .after = result.count,
                  .reply_begin = begin,
@@ -395,8 +420,18 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .is_watch = is_watch,
                  .may_retry = !has_blocked(began_ns),
                  .may_block = may_block(call.command, call.arguments)},
-                result, call.arguments);
+                result, call.arguments, runs_script ? &script : nullptr);
   return true;
+}
+
+// The connection tracks no keys, so the script need not report its reads.
+SegmentJournal::Script InPlaceRunner::retry_of_script(const Call& call) {
+  Scripts& scripts = parts_.exec.scripts();
+  SegmentJournal::Script script{.body = {}, .options = {.ignores_cache = scripts.was_flushed()}};
+  scripts.attach(call.command, call.arguments, attached_);
+  if (!attached_.empty()) script.body = std::move(attached_.front());
+  attached_.clear();
+  return script;
 }
 
 void InPlaceRunner::await_only_keys(const Call& call, PartitionIndex partition,
@@ -428,7 +463,7 @@ void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& w
   segments_.close();
   is_order_checked_ = session.open_slots() == 0;
   admitted_.reset();
-  admitted_[raw(work.order.rank)] = !is_exec && !work.order.slot;
+  admitted_[admission_index(work)] = !is_exec && !work.order.slot;
   if (!is_exec) return segments_.begin(session, work.partition, began_ns);
   ByteChain queued = take_queue_replies(session);
   segments_.begin(session, work.partition, began_ns);

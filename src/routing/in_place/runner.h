@@ -1,7 +1,7 @@
 // InPlaceRunner: runs a client's command at once, because this node is the primary of its keys.
 //
 // A reply that has to wait for replicas begins a segment (segments.h). The connection's next data
-// commands and MULTI blocks in that partition are appended to it, without being routed.
+// commands, scripts and MULTI blocks in that partition are appended to it, without being routed.
 // docs/internals/requests.md, "Segments".
 #pragma once
 
@@ -102,6 +102,7 @@ class InPlaceRunner {
   // Lowers what the reply of a command that changed nothing waits for, if its keys allow that.
   void await_only_keys(const Call& call, PartitionIndex partition, member::RunResult& result);
   void begin_segment(const Call& call, const member::OrderedWork& work, uint64_t began_ns);
+  [[nodiscard]] SegmentJournal::Script retry_of_script(const Call& call);
   [[nodiscard]] bool run_alone(const Call& call, const member::OrderedWork& work,
                                const member::LocalRun& run, uint64_t script, ByteChain& out);
   // Returns true, and counts the command that has just run, if its reply may leave at once.
@@ -113,10 +114,11 @@ class InPlaceRunner {
   RequestOf request_of_;
   Segments segments_;
   uint64_t appended_reads_ = 0;
+  Attachments attached_;  // empty between commands; kept for its memory
 
   // --- the growing segment
-  std::bitset<raw(WriteRank::message)> admitted_;  // the ranks that need no further admission
-  bool is_order_checked_ = false;                  // the connection's next commands may be routed
+  std::bitset<2 * raw(WriteRank::message)> admitted_;  // the work that needs no further admission
+  bool is_order_checked_ = false;  // the connection's next commands may be routed
 };
 
 }  // namespace quoris::server

@@ -45,14 +45,18 @@ void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_
 }
 
 void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& result,
-                   std::span<const std::string_view> arguments) {
+                   std::span<const std::string_view> arguments, SegmentJournal::Script* script) {
   SegmentJournal& journal = open_.back().journal;
   if (journal.entries().empty()) {
     result_ = result;
   } else {
     result_.add(result);
   }
-  journal.add(entry, *session_, arguments);
+  if (script == nullptr) {
+    journal.add(entry, *session_, arguments);
+  } else {
+    journal.add_script(entry, *session_, arguments, std::move(*script));
+  }
   last_command_ = session_->next_command();
   if (journal.entries().size() >= commands_max_ ||
       journal.bytes() + result_.change_bytes + entry.reply_end >= SegmentJournal::kBytesMax) {
@@ -70,7 +74,8 @@ void Segments::on_close() {
   segment.group = driver_.reply_groups().join(session, segment.slot, backpressure.open_requests(),
                                               segment.began_ns, &session.out(), last_command_);
   replies_.put_output(session, segment.slot, segment.size());
-  segment.cost = backpressure.open_segment(session, segment.size(), journal.bytes());
+  segment.cost =
+      backpressure.open_segment(session, segment.size(), journal.scripts(), journal.bytes());
   driver_.begin_writes(session, journal.writes());
   shared_.replication().requests().settle_segment(
       journal.summary(), segment, result_,
@@ -89,6 +94,7 @@ void Segments::recycle(Open& segment) {
   if (segment.trace != 0) [[unlikely]]
     shared_.tracer().release(segment.trace);
   shared_.backpressure().close_request(segment.cost, segment.size());
+  segment.journal.drop_scripts();
   if (spare_bytes_ + segment.memory() > kSpareSegmentBytesMax ||
       segment.memory() > SegmentJournal::kBytesMax) {
     open_.erase(segment.position);
@@ -118,6 +124,7 @@ std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
   std::vector<member::SegmentEntry> entries;
   for (const SegmentJournal::Entry& entry : journal.entries()) {
     if (entry.is_exec) QUORIS_REACHED("server: a segment with an EXEC expands");
+    if (entry.script != 0) QUORIS_REACHED("server: a segment with a script expands");
     const size_t index = entries.size();
     const auto ended = [this, &segment, expansion, index](member::Outcome outcome,
                                                           std::string&& reply) {

@@ -47,8 +47,9 @@ class Segments final : private Replies::GrowingSlot {
   // Starts a segment behind the session's output so far. add() must follow.
   void begin(Session& session, PartitionIndex partition, uint64_t began_ns);
   // Adds a command whose reply ends the session's output. Closes the segment if it is full.
+  // `script` is null unless the command is one.
   void add(const SegmentJournal::Entry& entry, const member::RunResult& result,
-           std::span<const std::string_view> arguments);
+           std::span<const std::string_view> arguments, SegmentJournal::Script* script);
 
   void close() { replies_.close_growing_slot(); }
 

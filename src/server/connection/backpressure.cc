@@ -45,9 +45,10 @@ size_t Backpressure::open_request(const member::Command& command) {
   return cost;
 }
 
-size_t Backpressure::open_segment(Session& session, size_t commands, size_t bytes) {
+size_t Backpressure::open_segment(Session& session, size_t commands, size_t scripts, size_t bytes) {
   if (bytes >= ReplyQueue::kChargedMin) replies_.charge(session, bytes);
-  const size_t cost = std::max(commands * kCommandCostMin, bytes * cost_per_byte_);
+  const size_t cost = std::max((commands - scripts) * kCommandCostMin + scripts * kScriptCostMin,
+                               bytes * cost_per_byte_);
   open_requests_ += commands;
   window_used_ += cost;
   command_cost_ = cost / commands;

@@ -47,8 +47,9 @@ class Backpressure {
   [[nodiscard]] size_t open_request(const member::Command& command);
 
   // The same for the commands of a segment, which has the session's last slot. It may pause the
-  // session.
-  [[nodiscard]] size_t open_segment(Session& session, size_t commands, size_t bytes);
+  // session. `commands` includes the scripts.
+  [[nodiscard]] size_t open_segment(Session& session, size_t commands, size_t scripts,
+                                    size_t bytes);
 
   // Returns how many more small commands the session may open before a limit pauses it.
   [[nodiscard]] size_t room_for(const Session& session) const;

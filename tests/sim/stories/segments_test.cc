@@ -16,8 +16,8 @@ namespace {
 Setup with_separate_changes() { return {.tiny_limit = "data: each change has its own frame"}; }
 
 // Stalls replication at the change that writes the value "held".
-const Hold& hold_marked_change(ScriptedCluster& cluster) {
-  Hold& hold = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+const Hold& hold_marked_change(ScriptedCluster& cluster, Role primary = kPrimaryX) {
+  Hold& hold = cluster.hold<data::Change>(primary, kReplicas);
   hold.matches = [](const data::Item& item) {
     const auto* const change = std::get_if<data::Change>(&item);
     return change != nullptr && change->batch.find("held") != std::string::npos;
@@ -294,6 +294,86 @@ TEST_CASE("segments: an appended write waits for lower ranks in other partitions
   CHECK(cluster.connect().ask("LLEN a") == "0");
   cluster.release(change);
   CHECK(client.replies() == "OK, 1, 2, 1, 3, 1");
+}
+
+// In an unsplit cluster, kSequencer is the primary of all keys.
+Setup unsplit(Setup setup = {}) {
+  setup.is_unsplit = true;
+  return setup;
+}
+
+constexpr const char* kPushScript = R"lua("return redis.call('RPUSH', KEYS[1], ARGV[1])")lua";
+
+TEST_CASE("segments: each script runs once wherever the epoch ends", "[sim][stories]") {
+  const auto runs_once = [](int survivors) {
+    ScriptedCluster cluster(unsplit(with_separate_changes()));
+    Connection& client = cluster.connect(kSequencer);
+    // EVAL leaves the script in the cache of this node only.
+    client.expect(fmt::format("EVAL {} 1 other v", kPushScript), "1");
+    const std::string sha1 =
+        client.ask(fmt::format("EVAL \"return redis.sha1hex(ARGV[1])\" 0 {}", kPushScript));
+    const int segments = client.info_field("request_segments");
+    const Hold& hold = hold_marked_change(cluster, kSequencer);
+    const auto value = [survivors](int index) { return index == survivors ? "held" : "own"; };
+    client.send_pipeline({fmt::format("EVALSHA {} 1 x {}", sha1, value(0)),
+                          fmt::format("RPUSH x {}", value(1)),
+                          fmt::format("EVAL {} 1 x {}", kPushScript, value(2)),
+                          R"lua(EVAL_RO "return redis.call('LLEN', 'x')" 0)lua"});
+    cluster.set_primary("b", kReplica1);
+    cluster.connect().expect("RPUSH x other other", std::to_string(survivors + 2));
+    cluster.release(hold);
+    const auto length = [survivors](int index) { return index + (index < survivors ? 1 : 3); };
+    return client.replies() == fmt::format("{}, {}, 5, 5", length(0), length(1)) &&
+           client.info_field("request_segments") == segments + 1 &&
+           client.info_field("request_segments_expanded") == 1;
+  };
+  tell("segments: a retried script has no body", [&] { return runs_once(0); });
+  CHECK(runs_once(1));
+  CHECK(runs_once(2));
+}
+
+TEST_CASE("segments: a retried script keeps the rules of its user", "[sim][stories]") {
+  tell("segments: a retried script has no user", [] {
+    ScriptedCluster cluster(unsplit());
+    Connection& other = cluster.connect();
+    other.expect("ACL SETUSER app on nopass ~x +@all", "OK");
+    cluster.run(200);
+    Connection& client = cluster.connect(kSequencer);
+    client.expect("AUTH app any", "OK");
+    const Hold& change = cluster.hold<data::Change>(kSequencer, kReplicas);
+    client.send_pipeline(
+        {"INCR x",
+         R"lua(EVAL "redis.pcall('SET', 'secret', 1) return redis.call('INCR', 'x')" 0)lua"});
+    cluster.set_primary("b", kReplica1);
+    other.expect("SET x 10", "OK");
+    cluster.release(change);
+    return client.replies() == "11, 12" && other.ask("EXISTS secret") == "0";
+  });
+}
+
+TEST_CASE("segments: an appended script waits for an earlier message", "[sim][stories]") {
+  tell("segments: a script is admitted like a command", [] {
+    ScriptedCluster cluster(unsplit());
+    Connection& subscriber = cluster.connect(kSequencer);
+    subscriber.ask("SUBSCRIBE c");
+    Connection& client = cluster.connect(kSequencer);
+    const Hold& change = cluster.hold<data::Change>(kSequencer, kReplicas);
+    client.send_pipeline({"MSET x 1 y 1", "PUBLISH c first", "DEL x", "DEL y",
+                          R"lua(EVAL "return redis.call('PUBLISH', 'c', 'second')" 0)lua"});
+    cluster.release(change);
+    const std::string& messages = subscriber.unparsed();
+    return client.replies() == "OK, 1, 1, 1, 1" && messages.ends_with("second\r\n") &&
+           messages.find("first") != std::string::npos;
+  });
+}
+
+TEST_CASE("segments: after a timeout only the scripts that wrote are uncertain", "[sim][stories]") {
+  ScriptedCluster cluster(unsplit());
+  Connection& client = cluster.connect(kSequencer);
+  cluster.hold<data::Change>(kSequencer, kReplicas);
+  client.send_pipeline({fmt::format("EVAL {} 1 x v", kPushScript),
+                        R"lua(EVAL "return redis.call('LLEN', 'x')" 0)lua"});
+  CHECK(client.replies() == "-UNCERTAIN, -NOPRIMARY");
 }
 
 TEST_CASE("segments: each command counts against the limit of its connection", "[sim][stories]") {
