@@ -1,5 +1,7 @@
 // Raft's elections: quiet, pre-vote, votes, and campaigns that a leader asked for.
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/planted.h"
 #include "cluster/raft/raft.h"
@@ -57,13 +59,19 @@ void Raft::begin_pre_vote() {
 void Raft::campaign(bool is_transfer) {
   QUORIS_ASSERT(configuration().is_voter(options_.self));
   if (!is_transfer) act_from_us_ = 0;
+  // A leader begins its term with an entry, so the terms since the last entry have had no leader.
+  const uint64_t failed_terms = raw(term()) - raw(log_.last_term());
   set_hard_state(Term{raw(term()) + (is_transfer ? 1 : term_step_)}, options_.self);
   role_ = Role::candidate;
   leader_ = kNobody;
   votes_.clear();  // our own counts once it is durable
   // Nobody is bound to a leader now: when votes were split the next try can come sooner.
-  const uint64_t half_us = options_.election_timeout_us / 2;
-  election_at_us_ = now_us_ + half_us + rng_.below(half_us);
+  // A vote waits for the disks of the candidate and the voter in turn, so after repeated failures
+  // the candidate allows for slow ones.
+  constexpr uint64_t kBackoffMax = 4;
+  const uint64_t wait_us =
+      options_.election_timeout_us / 2 * std::clamp<uint64_t>(failed_terms, 1, kBackoffMax);
+  election_at_us_ = now_us_ + wait_us + rng_.below(wait_us);
   ask_for_votes(term(), false, is_transfer);
 }
 

@@ -191,6 +191,19 @@ TEST_CASE("election, 10.2.1: a candidate's own vote counts when it is durable", 
   REQUIRE(lone.raft->is_leader());
 }
 
+TEST_CASE("election: a candidate wins although each vote takes longer than a timeout", "[raft]") {
+  constexpr uint64_t kVoteUs = kElectionUs * 8 / 5;
+  LoneRaft lone(log_of({1}));
+  for (int attempt = 0; attempt < 5 && !lone.raft->is_leader(); ++attempt) {
+    while (lone.raft->role() != Role::pre_candidate) lone.advance(10'000);
+    const Term wanted = next(lone.raft->term());
+    lone.vote(2, wanted, true);
+    lone.advance(kVoteUs);
+    lone.vote(2, wanted, false);
+  }
+  REQUIRE(lone.raft->is_leader());
+}
+
 TEST_CASE("election, 4.2.2: a vote doesn't depend on the voter's own configuration", "[raft]") {
   // It knows of no configuration, of one without itself, of one without the candidate.
   StoredState stranger;
