@@ -117,7 +117,7 @@ class InPlaceRunner {
   Attachments attached_;  // empty between commands; kept for its memory
 
   // --- the growing segment
-  std::bitset<2 * raw(WriteRank::message)> admitted_;  // the work that needs no further admission
+  std::bitset<size_t{2} * raw(WriteRank::message)> admitted_;  // work that is admitted already
   bool is_order_checked_ = false;  // the connection's next commands may be routed
 };
 
