@@ -1,9 +1,18 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(quoris VERSION 0.7.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR "Quoris needs GCC 16 or later, or Clang 22 with its library, but "
+                      "${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "See docs/install.md.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 
@@ -141,12 +150,19 @@ add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster
 target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_tools quoris_net quoris_tls
                                      quoris_options quoris_cold quoris_allocator)
 quoris_link_hot_modules_first(quoris)
-target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 
 add_executable(quoris-sim src/program/sim_main.cc src/program/sim_edge.cc)
 target_link_libraries(quoris-sim PRIVATE quoris_sim quoris_http quoris_net quoris_options
                                          quoris_allocator)
-target_link_options(quoris-sim PRIVATE LINKER:-z,relro,-z,now)
+
+foreach(program quoris quoris-sim)
+  target_link_options(${program} PRIVATE LINKER:-z,relro,-z,now)
+  if(NOT QUORIS_SANITIZE)
+    # The programs run on systems with an older libstdc++. Their copy is private, so that the
+    # system's C++ libraries keep using the system's.
+    target_link_options(${program} PRIVATE -static-libstdc++ LINKER:--exclude-libs,libstdc++.a)
+  endif()
+endforeach()
 
 include(QuorisInstall)
 if(QUORIS_PROFILE)

@@ -40,9 +40,11 @@ add_library(quoris_language INTERFACE)
 target_include_directories(quoris_language SYSTEM INTERFACE ${STEMMER_HEADERS} ${UTF8PROC_HEADERS})
 target_link_libraries(quoris_language INTERFACE ${STEMMER_ARCHIVE} ${UTF8PROC_ARCHIVE})
 
-# libbacktrace symbolises crash reports. Debian and Ubuntu ship it in GCC's own directory, whose
-# other headers must not replace clang's: so that directory is searched last.
-find_library(BACKTRACE_LIBRARY backtrace HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} REQUIRED)
+# libbacktrace symbolises crash reports. Debian and Ubuntu ship it in the directory of their own
+# GCC, whose other headers must not replace the compiler's: so that directory is searched last.
+file(GLOB system_gcc_folders /usr/lib/gcc*/${CMAKE_LIBRARY_ARCHITECTURE}/*)
+find_library(BACKTRACE_LIBRARY backtrace REQUIRED
+             HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} ${system_gcc_folders})
 cmake_path(GET BACKTRACE_LIBRARY PARENT_PATH backtrace_folder)
 find_path(BACKTRACE_HEADERS backtrace.h HINTS ${backtrace_folder}/include REQUIRED)
 add_library(quoris_backtrace INTERFACE)
@@ -74,7 +76,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
   target_compile_options(quoris_options INTERFACE --param=max-inline-recursive-depth-auto=0)
 endif()
 if(QUORIS_SANITIZE)
-  # g++ 12 takes members of std::regex (by way of cxxopts) for uninitialized under a sanitizer.
+  # g++ takes members of std::regex (by way of cxxopts) for uninitialized under a sanitizer.
   # The check of vptr opens a pipe: a test that runs out of descriptors would fail in it.
   target_compile_options(quoris_options INTERFACE -fsanitize=${QUORIS_SANITIZE} -fno-sanitize=vptr
                          -fno-omit-frame-pointer $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
@@ -84,7 +86,7 @@ if(QUORIS_SANITIZE)
     target_compile_options(quoris_options INTERFACE -Wno-array-bounds -Wno-stringop-overflow)
   endif()
 endif()
-# At -O1 g++ 12 takes members of std::optional for uninitialized.
+# At -O1 g++ takes members of std::optional for uninitialized.
 add_library(quoris_cold INTERFACE)
 target_compile_options(quoris_cold INTERFACE $<$<CONFIG:Release>:-O1>
                        $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
@@ -99,7 +101,7 @@ if(QUORIS_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 endif()
 if(QUORIS_UBSAN_TRAP)
   # Without a message for each check, objects are half as large and compile faster.
-  target_compile_options(quoris_options INTERFACE -fsanitize-undefined-trap-on-error)
+  target_compile_options(quoris_options INTERFACE -fsanitize-trap=undefined)
   set(is_program $<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>)
   target_sources(quoris_options INTERFACE
                  $<${is_program}:${CMAKE_SOURCE_DIR}/tests/sanitizer_options.cc>)

@@ -3,7 +3,7 @@
 
 #include <compare>
 #include <cstdint>
-#include <type_traits>
+#include <utility>
 
 namespace quoris {
 
@@ -44,7 +44,7 @@ enum class BootNumber : uint64_t {};
 
 template <class Id>
 constexpr auto raw(Id id) noexcept {
-  return static_cast<std::underlying_type_t<Id>>(id);
+  return std::to_underlying(id);
 }
 
 }  // namespace quoris

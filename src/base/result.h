@@ -1,14 +1,14 @@
 // Result<T, E>: a value or the reason why there is none.
 //
-// Stands in for C++23's std::expected, with its member names, until the compilers have it.
+// It is a std::expected that converts from a bare error, and asserts on access to the wrong side.
 // Errors are for what the world does (bad input, full disk, lost peer); what we did wrong is an
 // assert (base/assert.h).
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "base/assert.h"
 
@@ -37,29 +37,29 @@ class [[nodiscard]] Result {
  public:
   // Implicit on purpose: `return value;` and `return Error{...};` are how results are made.
   // NOLINTNEXTLINE(google-explicit-constructor): see above
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
+  Result(T value) : state_(std::in_place, std::move(value)) {}
 
   // NOLINTNEXTLINE(google-explicit-constructor): see above
-  Result(E error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result(E error) : state_(std::unexpect, std::move(error)) {}
 
-  [[nodiscard]] bool has_value() const noexcept { return state_.index() == 0; }
+  [[nodiscard]] bool has_value() const noexcept { return state_.has_value(); }
 
   explicit operator bool() const noexcept { return has_value(); }
 
   // REQUIRES: has_value().
   [[nodiscard]] T& value() & {
     QUORIS_ASSERT(has_value());
-    return *std::get_if<0>(&state_);
+    return *state_;
   }
 
   [[nodiscard]] const T& value() const& {
     QUORIS_ASSERT(has_value());
-    return *std::get_if<0>(&state_);
+    return *state_;
   }
 
   [[nodiscard]] T&& value() && {
     QUORIS_ASSERT(has_value());
-    return std::move(*std::get_if<0>(&state_));
+    return std::move(*state_);
   }
 
   [[nodiscard]] T& operator*() & { return value(); }
@@ -75,11 +75,11 @@ class [[nodiscard]] Result {
   // REQUIRES: !has_value().
   [[nodiscard]] const E& error() const& {
     QUORIS_ASSERT(!has_value());
-    return *std::get_if<1>(&state_);
+    return state_.error();
   }
 
  private:
-  std::variant<T, E> state_;
+  std::expected<T, E> state_;
 };
 
 // What an operation without a value returns: ok() or an error.

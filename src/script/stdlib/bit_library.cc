@@ -69,7 +69,7 @@ int to_bits(lua_State* lua) { return give(lua, bits_at(lua, 1)); }
 
 int invert(lua_State* lua) { return give(lua, ~bits_at(lua, 1)); }
 
-int swap_bytes(lua_State* lua) { return give(lua, __builtin_bswap32(bits_at(lua, 1))); }
+int swap_bytes(lua_State* lua) { return give(lua, std::byteswap(bits_at(lua, 1))); }
 
 // The second argument: how many digits; negative for capitals.
 int to_hex(lua_State* lua) {

@@ -123,7 +123,7 @@ void append_sort_key(std::string& out, const Cell& cell, bool is_descending) {
 }
 
 void append_sort_key(std::string& out, uint64_t number) {
-  const auto bytes = std::bit_cast<std::array<char, sizeof number>>(__builtin_bswap64(number));
+  const auto bytes = std::bit_cast<std::array<char, sizeof number>>(std::byteswap(number));
   out.append(bytes.data(), bytes.size());
 }
 

@@ -38,7 +38,7 @@ double ExactSum::value() const {
 
 void ExactSum::encode(std::string& out) const {
   // The last bytes of a round number are zero, so its varint is short when they come first.
-  append_fields(out, __builtin_bswap64(std::bit_cast<uint64_t>(head_)));
+  append_fields(out, std::byteswap(std::bit_cast<uint64_t>(head_)));
   if (wide_ == nullptr) return append_fields(out, std::vector<int64_t>());
   append_fields(out, wide_->digits);
   append_fields(out, wide_->first);
@@ -52,7 +52,7 @@ bool ExactSum::add_encoded(FieldReader& reader) {
       first + digits.size() > kSumDigitsMax) {
     return false;
   }
-  add(std::bit_cast<double>(__builtin_bswap64(bits)));
+  add(std::bit_cast<double>(std::byteswap(bits)));
   for (size_t i = 0; i < digits.size(); ++i) wide().add_digit(first + i, digits[i]);
   return true;
 }

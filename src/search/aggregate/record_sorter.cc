@@ -14,7 +14,7 @@ void RecordSorter::add(const RowRecord& record, RowContext& context) {
   if (!context.check_memory(fits && charge_.add(sizeof(Item)))) return;
   std::array<char, sizeof(uint64_t)> prefix{};
   record.key.copy(prefix.data(), prefix.size());
-  open_.push_back({.prefix = __builtin_bswap64(std::bit_cast<uint64_t>(prefix)),
+  open_.push_back({.prefix = std::byteswap(std::bit_cast<uint64_t>(prefix)),
                    .bytes = record.key.data(),
                    .key_size = static_cast<uint32_t>(record.key.size()),
                    .cells_size = static_cast<uint32_t>(record.cells.size())});

@@ -1,4 +1,5 @@
 // Sources: RFC 8949 (CBOR) and RFC 8746 (typed arrays).
+#include <bit>
 #include <charconv>
 #include <cmath>
 
@@ -178,7 +179,7 @@ class CborParser {
     for (; !bytes.empty() && !out_.is_too_large(); bytes.remove_prefix(width)) {
       breath_.work();
       uint64_t bits = packed::load(bytes.data(), width);
-      if (!is_bfloat && (tag & 4) == 0) bits = __builtin_bswap64(bits) >> unused_bits;
+      if (!is_bfloat && (tag & 4) == 0) bits = std::byteswap(bits) >> unused_bits;
       if (is_float) {
         const double number =
             is_bfloat ? shortest_half(bits, &bfloat_of) : printed_float_of(bits, width);
