@@ -39,7 +39,6 @@ if is_debian_12; then
 fi
 fuzz_packages=(clang libclang-rt-dev)
 package_packages=(dpkg-dev patchelf)
-node_packages=(nodejs npm ca-certificates)
 ruby_packages=(ruby-sidekiq ruby-redis ruby-activesupport)
 # Laravel's parts bring 30 small packages along, 2 MB.
 php_packages=(php-cli php-redis php-predis php-illuminate-cache php-illuminate-events

@@ -35,7 +35,8 @@ class Libraries(ClusterTest):
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         self.addCleanup(lambda: self.assertIsNone(process.poll(), "a library has crashed"))
-        self.writers |= {f"{library}-{mode}" for library in ("ioredis", "node-redis")
+        self.writers |= {f"{library}-{mode}"
+                         for library in ("ioredis", "ioredis-5", "node-redis", "node-redis-5")
                          for mode in ("cluster", "sentinel")}
 
     def start_python_writer(self, name, connect):

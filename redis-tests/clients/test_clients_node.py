@@ -26,13 +26,22 @@ class NodeClients(ServerTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_ioredis(self):
-        self.run_script("ioredis.cjs")
+        self.run_script("ioredis.cjs", "ioredis")
+
+    def test_ioredis_5(self):
+        self.run_script("ioredis.cjs", "ioredis-5")
 
     def test_node_redis_with_resp2(self):
-        self.run_script("node_redis.cjs", "2")
+        self.run_script("node_redis.cjs", "2", "redis")
 
     def test_node_redis_with_resp3(self):
-        self.run_script("node_redis.cjs", "3")
+        self.run_script("node_redis.cjs", "3", "redis")
+
+    def test_node_redis_5_with_resp2(self):
+        self.run_script("node_redis.cjs", "2", "redis-5")
+
+    def test_node_redis_5_with_resp3(self):
+        self.run_script("node_redis.cjs", "3", "redis-5")
 
     def test_the_cache_of_node_redis(self):
         self.run_script("node_redis_cache.cjs")

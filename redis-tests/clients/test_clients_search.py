@@ -1,7 +1,6 @@
 """Libraries that need search, on one node and through a cluster that loses its primary."""
 
 import os
-import subprocess
 import unittest
 
 from support.applications.job_places import OneNode, ThreeNodes
@@ -9,7 +8,6 @@ from support.cluster import SHARDED
 from support.harness import ROOT, quoris_is_oracle
 from support.node_packages import install, script_command, script_environment
 
-NEWER_NODE = os.path.join(ROOT, "build/peers/node/bin/node")
 REDISVL_PYTHON = os.path.join(ROOT, "build/peers/redisvl/bin/python")
 REDISVL_JOB = os.path.join(ROOT, "redis-tests/support/applications/job_redisvl.py")
 
@@ -23,12 +21,7 @@ class Libraries:
     def test_redis_om_langchain_and_langgraph(self):
         if reason := install():
             self.skipTest(reason)
-        node, *words = script_command("search.cjs", *self.ports)
-        if os.path.exists(NEWER_NODE):
-            node = NEWER_NODE
-        if int(subprocess.check_output([node, "-p", "parseInt(process.versions.node)"])) < 20:
-            self.skipTest("LangChain needs Node.js 20: run scripts/peers node")
-        self.run_job([node, *words], script_environment())
+        self.run_job(script_command("search.cjs", *self.ports), script_environment())
 
     def test_redisvl(self):
         if not os.path.exists(REDISVL_PYTHON):

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 import redis.utils
 
@@ -57,6 +58,13 @@ class ClutteredMachine(unittest.TestCase):
                        "PYTEST_PLUGINS": "no_such_plugin", "PYTEST_ADDOPTS": "--no-such-option"}
         output = output_of(os.path.join(TESTS, "run"), "-k", "ThisRun", __file__, env=environment)
         self.assertEqual(output.splitlines()[-1], "3 passed, 0 failed", output)
+
+    def test_an_older_node_is_the_reason_for_a_skip(self):
+        for name in ("node", "npm"):
+            self.write(name, "#!/bin/sh\necho v24.9.0\n").chmod(0o755)
+        with unittest.mock.patch.dict(os.environ, PATH=str(self.home)):
+            self.assertEqual(node_packages.install.__wrapped__(),
+                             "Node.js 26 is needed, but the one on the PATH is v24.9.0")
 
     def test_node_ignores_parent_and_global_folders(self):
         if reason := node_packages.install():

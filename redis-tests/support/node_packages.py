@@ -12,6 +12,7 @@ from support.harness import ROOT
 SCRIPTS = os.path.join(ROOT, "redis-tests/support/applications/node")
 INSTALLED = os.path.join(ROOT, "build/node")
 MANIFESTS = ("package.json", "package-lock.json")
+OLDEST_NODE = 26  # as `engines` in package.json
 INSTALL_DEADLINE_S = 300
 RUN_DEADLINE_S = 60
 
@@ -28,7 +29,10 @@ def same_file(one, other):
 def install():
     """Installs the pinned packages once; the reason why not, or None."""
     if not shutil.which("node") or not shutil.which("npm"):
-        return "node or npm is not on the PATH"
+        return f"Node.js {OLDEST_NODE} is needed, but node or npm is not on the PATH"
+    version = subprocess.check_output(["node", "--version"], text=True).strip()
+    if int(version.removeprefix("v").split(".")[0]) < OLDEST_NODE:
+        return f"Node.js {OLDEST_NODE} is needed, but the one on the PATH is {version}"
     os.makedirs(INSTALLED, exist_ok=True)
     with open(os.path.join(INSTALLED, "lock"), "w", encoding="ascii") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)  # tests of another file may want it too

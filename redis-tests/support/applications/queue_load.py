@@ -65,8 +65,8 @@ def go_program():
 
 def pinned_libraries():
     """The commands and environments of the programs that CI can run, by name."""
-    return {"redis-py": python_program("redis-py"), "ioredis": node_program("ioredis-6"),
-            "node-redis": node_program("redis-6")}
+    return {"redis-py": python_program("redis-py"), "ioredis": node_program("ioredis"),
+            "node-redis": node_program("redis")}
 
 
 def newest_libraries():

@@ -3,19 +3,21 @@
 // A client's counter and its connections are named after its kind.
 "use strict";
 const { setTimeout: sleep } = require("node:timers/promises");
-const Redis = require("ioredis");
-const { createCluster, createSentinel } = require("redis");
 const { connection, ignoreErrors, places, run } = require("./job.cjs");
 
-const kinds = {
-  "ioredis-cluster": (name) =>
-    new Redis.Cluster(places, { redisOptions: { connectionName: name } }),
-  "ioredis-sentinel": (name) => new Redis({ ...connection, connectionName: name }),
-  "node-redis-cluster": (name) =>
-    createCluster({ rootNodes: places.map((socket) => ({ socket })), defaults: { name } }),
-  "node-redis-sentinel": (name) =>
-    createSentinel({ name: "mymaster", sentinelRootNodes: places, nodeClientOptions: { name } }),
-};
+function kindsOf(version) {
+  const Redis = require(`ioredis${version}`);
+  const { createCluster, createSentinel } = require(`redis${version}`);
+  return Object.entries({
+    [`ioredis${version}-cluster`]: (name) =>
+      new Redis.Cluster(places, { redisOptions: { connectionName: name } }),
+    [`ioredis${version}-sentinel`]: (name) => new Redis({ ...connection, connectionName: name }),
+    [`node-redis${version}-cluster`]: (name) =>
+      createCluster({ rootNodes: places.map((socket) => ({ socket })), defaults: { name } }),
+    [`node-redis${version}-sentinel`]: (name) =>
+      createSentinel({ name: "mymaster", sentinelRootNodes: places, nodeClientOptions: { name } }),
+  });
+}
 
 async function write([name, create]) {
   const client = create(name);
@@ -28,4 +30,4 @@ async function write([name, create]) {
   }
 }
 
-run(() => Promise.all(Object.entries(kinds).map(write)));
+run(() => Promise.all(["", "-5"].flatMap(kindsOf).map(write)));

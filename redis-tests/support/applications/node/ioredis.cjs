@@ -1,7 +1,8 @@
-// ioredis against a server: node ioredis.cjs <port>. Throws at the first broken expectation.
+// ioredis against a server: node ioredis.cjs <port> <package>.
+// Throws at the first broken expectation.
 "use strict";
 const assert = require("node:assert/strict");
-const Redis = require("ioredis");
+const Redis = require(process.argv[3]);
 
 async function plainCommands(redis) {
   assert.equal(await redis.ping(), "PONG");

@@ -2,7 +2,7 @@
 // The ports are those of job.cjs.
 "use strict";
 const assert = require("node:assert/strict");
-const { createClient, RESP_TYPES } = require("redis-6");
+const { createClient, RESP_TYPES } = require("redis");
 const { repeatThroughFailover, run, steadyPlace } = require("./job.cjs");
 
 async function documents(client, key) {

@@ -1,8 +1,8 @@
-// node-redis against a server: node node_redis.cjs <port> <2|3>, the protocol. Throws at the first
-// broken expectation.
+// node-redis against a server: node node_redis.cjs <port> <protocol: 2|3> <package>.
+// Throws at the first broken expectation.
 "use strict";
 const assert = require("node:assert/strict");
-const { createClient, WatchError } = require("redis");
+const { createClient, WatchError } = require(process.argv[4]);
 
 async function plainCommands(client) {
   assert.equal(await client.ping(), "PONG");

@@ -15,10 +15,9 @@ const [writes, jobs] = [`${name}:writes`, `${name}:jobs`];
 
 const report = (error) => console.log(`error ${error.message ?? error}`);
 
-// The recipe gets this version of the library, whose package may have another name here.
 function followRecipe() {
   const AsyncFunction = (async () => {}).constructor;
-  return new AsyncFunction("require", `${process.env.RECIPE} return redis;`)(() => library);
+  return new AsyncFunction("require", `${process.env.RECIPE} return redis;`)(require);
 }
 
 function defaultIoredis() {

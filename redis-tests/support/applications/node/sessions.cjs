@@ -3,7 +3,8 @@
 "use strict";
 const assert = require("node:assert/strict");
 const { promisify } = require("node:util");
-const { RedisStore } = require("connect-redis");
+// The package exports itself only to `import`, which ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const { createClient } = require("redis");
 
 const session = (user) => ({ user, cookie: { originalMaxAge: null } });

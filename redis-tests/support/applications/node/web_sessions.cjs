@@ -5,7 +5,8 @@ const assert = require("node:assert/strict");
 const { once } = require("node:events");
 const http = require("node:http");
 const session = require("express-session");
-const { RedisStore } = require("connect-redis");
+// The package exports itself only to `import`, which ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const { createClient, createSentinel } = require("redis");
 const { ignoreErrors, middle, places, run, until, upTo } = require("./job.cjs");
 
