@@ -5,14 +5,17 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 jobs=$(nproc 2>/dev/null || echo 2)
+toolchain="$root/build/toolchain" # see scripts/toolchain
+PATH="$toolchain/bin:$PATH"
 
 is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 
 # Debian 12's default Boost is too old for Beast's parser.
 boost_package=libboost-dev
 if is_debian_12; then boost_package=libboost1.81-dev; fi
-# Debian 12 and 13 and Ubuntu 24.04 have all of these names.
-build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
+# Debian 12 and 13 and Ubuntu 24.04 have all of these names. Their g++ is too old for Quoris, but
+# supplies libbacktrace and builds the previous release.
+build_packages=(g++ ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs
   libstemmer-dev libutf8proc-dev)
@@ -34,10 +37,10 @@ pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml pyt
 # The linters are pinned to Debian 12's versions; elsewhere tests/tidy skips them.
 lint_packages=()
 if is_debian_12; then
-  lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript
+  lint_packages=(clang-format-14 clang-tidy-22 flake8 mypy shellcheck eslint node-typescript
     libhnswlib-dev)
 fi
-fuzz_packages=(clang libclang-rt-dev)
+fuzz_packages=(clang-22 libclang-rt-22-dev)
 package_packages=(dpkg-dev patchelf)
 ruby_packages=(ruby-sidekiq ruby-redis ruby-activesupport)
 # Laravel's parts bring 30 small packages along, 2 MB.
@@ -102,12 +105,27 @@ ensure_packages() {
   return 1
 }
 
+# is_at_least <version> <command>...: judges the first version number that the command prints.
+is_at_least() {
+  [[ $("${@:2}" 2>/dev/null) =~ [0-9]+(\.[0-9]+)* ]] &&
+    printf '%s\n' "$1" "${BASH_REMATCH[0]}" | sort --check=quiet --version-sort
+}
+
+# A compiler that CXX names is left to CMake's own check.
+ensure_toolchain() {
+  if is_at_least 4.4 cmake --version &&
+    { [ -n "${CXX-}" ] || is_at_least 16 c++ -dumpversion; }; then
+    return 0
+  fi
+  "$root/scripts/toolchain" && hash -r
+}
+
 # configure <preset>: runs CMake when the build directory is new, half made, made for another
 # checkout, older than the presets, or in CI without -Werror. Ninja does the rest
 # when a CMakeLists.txt changes.
 configure() {
   local dir="$root/build/$1"
-  command -v cmake >/dev/null || die "CMake 3.25 or later is needed"
+  ensure_toolchain || return 1
   if [ -f "$dir/CMakeCache.txt" ] &&
     ! grep -qxF "CMAKE_HOME_DIRECTORY:INTERNAL=$root" "$dir/CMakeCache.txt"; then
     rm -rf "$dir"

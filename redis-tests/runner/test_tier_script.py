@@ -129,6 +129,43 @@ class Tiers(unittest.TestCase):
         self.assertEqual(self.arguments_of("build"), ["asan test_programs"])
 
 
+class Toolchain(unittest.TestCase):
+    """The check before a build, on a PATH that has no micromamba."""
+
+    def configure(self, gcc, cmake, **variables):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("scripts", "bin", "build/release"):
+            (root / folder).mkdir(parents=True)
+        for name in ("lib.sh", "toolchain"):
+            shutil.copy(pathlib.Path(ROOT, "scripts", name), root / "scripts")
+        for name in ("bash", "dirname", "grep", "sort", "touch"):
+            (root / "bin" / name).symlink_to(shutil.which(name))
+        for name, version in (("c++", gcc), ("cmake", cmake and f"cmake version {cmake}")):
+            if version:
+                (root / "bin" / name).write_text(f"#!/bin/sh\necho {version}\n")
+                (root / "bin" / name).chmod(0o755)
+        return subprocess.run(["bash", "-c", '. "$0"; configure release', root / "scripts/lib.sh"],
+                              env={"PATH": f"{root}/bin", **variables}, capture_output=True,
+                              text=True, check=False)
+
+    def test_current_and_later_versions_are_used(self):
+        for versions in (("16", "4.4.0"), ("16.2.0", "4.10.1"), ("17.1.0", "5.0.0")):
+            with self.subTest(versions=versions):
+                done = self.configure(*versions)
+                self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_older_or_missing_versions_stop_the_build_with_one_message(self):
+        for versions in (("15.2.0", "4.4.4"), ("9", "4.4.4"), ("16", "4.3.9"), ("16", "3.25.1"),
+                         (None, "4.4.4"), ("16", None)):
+            with self.subTest(versions=versions):
+                done = self.configure(*versions)
+                self.assertEqual((done.returncode, done.stdout), (1, ""))
+                self.assertRegex(done.stderr, r"\Aerror: .*GCC 16 and CMake 4.4.*install.md.*\n\Z")
+
+    def test_a_chosen_compiler_is_left_to_cmake(self):
+        self.assertEqual(self.configure("12", "4.4.4", CXX="g++-16").returncode, 0)
+
+
 @unittest.skipUnless(shutil.which("ninja"), "ninja is not installed")
 class ReleaseBuild(unittest.TestCase):
     """Only configures; nothing is compiled."""
