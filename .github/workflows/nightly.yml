@@ -25,15 +25,20 @@ jobs:
     timeout-minutes: 115
     container: debian:12
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends python3
-      - uses: actions/checkout@v4
+      - run: apt-get update && apt-get install -y --no-install-recommends python3 ca-certificates
+      - uses: actions/checkout@v6
+      # For GCC 16 and CMake 4.4.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Search fresh seeds
         run: scripts/search --minutes 60 --first-seed "$((GITHUB_RUN_NUMBER * 1000000))"
       - name: Search fresh seeds with indexes
         run: >-
           scripts/search --minutes 15 --first-seed "$((GITHUB_RUN_NUMBER * 1000000 + 500000))"
           -- --scenario indexes
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure() || cancelled()
         with:
           name: search-failures

@@ -29,26 +29,29 @@ jobs:
       XDG_CACHE_HOME: /cache
       OPTIONS: ${{ inputs.options }}
     steps:
-      - name: Install git
+      - name: Install git, and the library that Node.js needs
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends git ca-certificates
+          apt-get install -y --no-install-recommends git ca-certificates libatomic1
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
-      # For Valkey and the newer versions of Redis.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      # For GCC 16, CMake 4.4, Valkey and the newer versions of Redis.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: /cache
           key: debian${{ matrix.debian }}-${{ github.run_id }}
           restore-keys: debian${{ matrix.debian }}-
       - run: echo "$OPTIONS" | xargs .ci/run
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure() || cancelled()
         with:
           name: test-logs-debian${{ matrix.debian }}${{ inputs.options }}

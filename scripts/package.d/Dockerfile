@@ -1,6 +1,8 @@
 # An image with the package, built from a clone:
 # DOCKER_BUILDKIT=1 docker build -t quoris -f scripts/package.d/Dockerfile .
-FROM debian:12-slim AS build
+# The build needs micromamba, for GCC 16 and CMake 4.4.
+FROM mambaorg/micromamba:2-debian12-slim AS build
+USER root
 COPY . /source
 RUN /source/scripts/package && mv /source/build/quoris_*.deb /quoris.deb
 
