@@ -19,10 +19,12 @@ const run = async (job) => appendFileSync(process.env.RUNS, `${job.data.number}\
 
 const libraries = {
   bullmq({ Queue, Worker }) {
-    const queue = strict(new Queue("numbers", { connection: server }));
+    // The tests count error replies, and Redis 8.8 refuses this probe of ioredis too.
+    const connection = { ...server, maintNotifications: "disabled" };
+    const queue = strict(new Queue("numbers", { connection }));
     return {
       add: (data) => queue.add("number", data),
-      work: () => strict(new Worker("numbers", run, { connection: server })),
+      work: () => strict(new Worker("numbers", run, { connection })),
       completed: () => queue.getCompletedCount(),
     };
   },
