@@ -6,7 +6,7 @@ import unittest
 
 PROGRAMS = {
     "clang-format": "/usr/bin/clang-format-14",
-    "clang-tidy": "/usr/bin/clang-tidy-14",
+    "clang-tidy": "/usr/bin/clang-tidy-22",
     "flake8": "/usr/bin/flake8",
     "shellcheck": "/usr/bin/shellcheck",
     "eslint": "/usr/bin/eslint",
