@@ -91,6 +91,9 @@ class StoredData(ClusterTest):
         """Its last segment is prewritten."""
         self.check_alone("format14-alone", "--aclfile", USERS_FILE)
 
+    def test_a_node_alone_of_format_14_with_copies(self):
+        self.check_alone("format14-copies", more_keys_than=11)
+
     def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)
         self.assertGreater(len(wanted), more_keys_than)

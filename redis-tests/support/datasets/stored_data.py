@@ -10,11 +10,11 @@ log has rename mutations, `json` that of a node with JSON documents and Bloom fi
 `installation` that of a member that was killed while it installed a resync from a file,
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
 `journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
-whose log has move_key mutations, `indexes` that of a node with search indexes, `groups` those of a
-cluster that has split by key groups, `release` those of a cluster with a long Raft log that was
-stopped in order. It is run once for each release, and for each format with the last program that
-wrote it: what lies in tests/data stays as it is, for ever. An archive holds the directories and
-what clients found in them, as a Python literal.
+whose log has move_key mutations, `copies` the same for copy_key, `indexes` that of a node with
+search indexes, `groups` those of a cluster that has split by key groups, `release` those of a
+cluster with a long Raft log that was stopped in order. It is run once for each release, and for
+each format with the last program that wrote it: what lies in tests/data stays as it is, for ever.
+An archive holds the directories and what clients found in them, as a Python literal.
 """
 
 import ast
@@ -349,6 +349,12 @@ def move_twice(client, key):
     return key
 
 
+def copy_once(client, key):
+    client.call("COPY", key, f"renamed:{key}", "REPLACE")
+    return f"renamed:{key}"
+
+
+make_copies = functools.partial(make_renamed_values, repeats=1000, rename=copy_once)
 make_renames = functools.partial(make_renamed_values, repeats=60_000, rename=rename_twice)
 make_key_moves = functools.partial(make_renamed_values, repeats=1000, rename=move_twice)
 
@@ -485,8 +491,8 @@ def make_release(program, name):
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
-          "journal": make_journal, "journals": make_journals, "key_moves": make_key_moves,
-          "indexes": make_indexes, "release": make_release,
+          "journal": make_journal, "journals": make_journals, "copies": make_copies,
+          "key_moves": make_key_moves, "indexes": make_indexes, "release": make_release,
           "split": functools.partial(make_growable, splits=True),
           "groups": functools.partial(make_growable, splits=True,
                                       arguments=("--key-groups", "key:2,key:3 key:*1"))}
