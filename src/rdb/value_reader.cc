@@ -188,7 +188,7 @@ class CollectionReader {
  private:
   // The view of an element, and its share of the table that finds duplicates.
   static constexpr uint64_t kBytesPerElement = 24;
-  static constexpr size_t kStringsAtOnce = 256;
+  static constexpr size_t kStringsAtOnce = 250;  // a divisor of Breath::kUnits
   static constexpr size_t kReservedMax = 16'384;
 
   // Most strings have a length of one byte, and are read here without the reader's checks.

@@ -12,7 +12,7 @@ namespace quoris::store {
 namespace {
 
 constexpr size_t kInsertedAtOnce = 16;
-constexpr size_t kEncodedAtOnce = 256;
+constexpr size_t kEncodedAtOnce = 250;  // a divisor of Breath::kUnits
 
 // From the last group to the first, so that all are inserted at the same index. Groups that go
 // behind the last item are inserted the other way round.
