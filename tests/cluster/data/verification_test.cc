@@ -111,7 +111,7 @@ TEST_CASE("refilled replica: a copy and its source do not outvote another replic
 
 TEST_CASE("refilled replica: it counts against the primary unless it repeats its source",
           "[data]") {
-  const NodeNumber source = GENERATE(kSelf, kSecond, NodeNumber{0});
+  const NodeNumber source = GENERATE(as<NodeNumber>{}, kSelf, kSecond, NodeNumber{0});
   Dispute dispute;
   dispute.bench.say(kSecond, dispute.vote(1));
   dispute.bench.say(kThird, ReadVoteOfCopy{dispute.vote(1), source});

@@ -93,7 +93,7 @@ TEST_CASE("cluster time: a lone member follows its wall clock") {
 
 TEST_CASE("cluster time: it is unknown until a majority of the wall clocks agrees") {
   Timekeeper keeper(3);
-  keeper.wall_error_us = GENERATE(kHourUs, -kHourUs);
+  keeper.wall_error_us = GENERATE(as<int64_t>{}, kHourUs, -kHourUs);
   keeper.update();
   keeper.hear(0, 0, std::nullopt);
   CHECK_FALSE(keeper.time.is_known());
@@ -137,14 +137,14 @@ TEST_CASE("cluster time: members that began at different medians step to one") {
 
 TEST_CASE("cluster time: a starting node takes the time of a member that knows it") {
   Timekeeper keeper(2);
-  keeper.wall_error_us = GENERATE(kHourUs, -kHourUs, int64_t{400'000});
+  keeper.wall_error_us = GENERATE(as<int64_t>{}, kHourUs, -kHourUs, int64_t{400'000});
   keeper.hear(0, 0, 0);
   CHECK(keeper.error_us() == 0);
 }
 
 TEST_CASE("cluster time: clocks that are no majority do not move it") {
   const size_t members = GENERATE(2, 3, 4, 5);
-  const int64_t by_us = GENERATE(kHourUs, -kHourUs);
+  const int64_t by_us = GENERATE(as<int64_t>{}, kHourUs, -kHourUs);
   Timekeeper keeper = with_right_clocks(members);
   keeper.wall_error_us = by_us;
   for (int round = 0; round < 20; ++round) {
@@ -178,7 +178,7 @@ TEST_CASE("cluster time: clocks that were wrong one after the other are no major
 }
 
 TEST_CASE("cluster time: it steps when a majority agrees") {
-  const int64_t by_us = GENERATE(kHourUs, -kHourUs);
+  const int64_t by_us = GENERATE(as<int64_t>{}, kHourUs, -kHourUs);
   Timekeeper keeper = with_right_clocks(3);
   keeper.hear(0, by_us, 0);
   keeper.hear(1, by_us, 0);
