@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/field_codec.h"
-#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "routing/shared_data.h"
 #include "server/connection/connections.h"
@@ -177,10 +176,6 @@ void PermitReporter::take_permits(const PermitOffer& offer, const std::vector<Ca
 void PermitReporter::on_offer(const PermitOffer& offer) {
   const PermitQueue& queue = offer.queue;
   waits_.poll_later({queue.database, queue.key, queue.type});
-  // The sequencer may still refuse the retry, if it locked the key before the permit moved on. Then
-  // only a new poll finds the element before the offer is repeated.
-  if (!QUORIS_PLANTED("permits: a refused retry awaits the next offer"))
-    waits_.unwatch({queue.database, queue.key, queue.type});
   if (offer.first == kNoArrival) return resume(queue);
   const std::vector<Candidate> waiters = waiters_of(queue);
   const Candidate first = waiters.empty() ? Candidate() : waiters.front();

@@ -100,7 +100,6 @@ TEST_CASE("permits: clients that release and acquire in one pipeline rotate", "[
 }
 
 TEST_CASE("permits: a client that has gone takes nothing and passes on no priority", "[server]") {
-  fails_with("permits: a refused retry awaits the next offer");
   PermitBench bench(GENERATE(1, 8));
   const std::string policy = GENERATE("everysec", "always");
   for (const size_t i : {0, 1, 2}) bench.machine(i).set("appendfsync", policy);
