@@ -16,7 +16,7 @@ inline constexpr uint64_t kNoHeapLimit = uint64_t{1} << 60;
 // whenever that takes more than kResidentCodeBytes, so the size of the program does not matter. The
 // rest is for stacks, static data, free pages, and code that runs before the next check.
 inline constexpr uint64_t kCodeAndStackBytes = 19 * kMiB;
-inline constexpr uint64_t kResidentCodeBytes = 12 * kMiB;
+inline constexpr uint64_t kResidentCodeBytes = 8 * kMiB;
 
 struct HeapLimits {
   uint64_t ceiling = kNoHeapLimit;
