@@ -150,7 +150,9 @@ class Matrix(ToolTest):
         for node in others:
             node.kill()
         wait_until(lambda: first.info("cluster")["cluster_state"] == "fail", "it knows", DEADLINE_S)
-        self.check(first.port, failures("UNAVAILABLE|NOPRIMARY|majority"), timeout_s=3)
+        cells = failures("UNAVAILABLE|NOPRIMARY|majority")
+        cells |= failures("there is no leader|majority", ["status"])
+        self.check(first.port, cells, timeout_s=3)
 
     def test_one_shard_of_a_redis_cluster(self):
         shards = RedisCluster(self)
