@@ -49,6 +49,7 @@ struct Configuration {
 template <class Value, class Of>
 [[nodiscard]] Value reached_by_majority(const Configuration& configuration, Of of) {
   std::vector<Value> values;
+  values.reserve(configuration.voters.size());
   for (const NodeNumber voter : configuration.voters) values.push_back(of(voter));
   if (values.empty()) return Value{};
   std::ranges::sort(values, std::greater<>());

@@ -26,7 +26,7 @@ std::optional<std::string_view> RecordSorter::take(RowContext& context) {
   if (!open_.empty()) close_run(context);
   if (runs_.empty() || wanted_ == 0) return std::nullopt;
   --wanted_;
-  context.steps += 2 * std::bit_width(runs_.size());
+  context.steps += 2 * static_cast<size_t>(std::bit_width(runs_.size()));
   std::pop_heap(runs_.begin(), runs_.end(), RunFollows());
   const Item item = runs_.back().back();
   runs_.back().pop_back();
