@@ -254,7 +254,7 @@ inline void Node::publish_effects(const Turn& turn) {
     tracer_->runs().end_turn();
   if (exec_.tracking().is_on()) [[unlikely]]
     exec_.tracking().end_turn();
-  if (turn.merges_keys) [[unlikely]]
+  if (turn.merges_keys && turn.shared != nullptr) [[unlikely]]
     turn.shared->key_merge().end_turn();
 }
 

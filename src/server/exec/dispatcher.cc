@@ -611,6 +611,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
       KeepingBlocker blocker(exec_, *session, command, arguments);
       run_data(caller, command, arguments, key, reply, &blocker);
     } else {
+      // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): ~ChainCap unlinks itself
       run_data(caller, command, arguments, key, reply, caller.in_exec() ? nullptr : caller.blocker);
     }
   } else {
@@ -686,7 +687,6 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;
-  // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): ~ChainCap unlinks `memory`
   if (durability.is_behind()) [[unlikely]] {
     caller.await_log(spec.keys.empty() ? durability.awaited_by_all()
                                        : durability.awaited_by(writer.observed()));
@@ -718,6 +718,7 @@ bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
   const size_t size_before = reply.out().size();
   const uint64_t started = read_clock();
   run_batch(session,
+            // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): ~ChainCap unlinks itself
             [&] { run_data(session, rerun.command, rerun.arguments, {}, reply, &blocker); });
   const size_t reply_bytes = bytes_written(reply, size_before);
   discarded_.clear();
