@@ -245,7 +245,6 @@ class Backup {
 
 TEST_CASE("remote backup: the store restores after each call, whichever fail", "[tools]") {
   fails_with("remote: an index names a piece whose upload has failed");
-  fails_with("remote: a base counts before all of it is uploaded");
   Site site;
   Backup backup(site);
   backup.options.retention_ms = 60'000;
@@ -278,6 +277,7 @@ TEST_CASE("remote backup: the store restores after each call, whichever fail", "
 }
 
 TEST_CASE("remote backup: the journal overtakes a base on a slow link", "[tools]") {
+  fails_with("remote: a base counts before all of it is uploaded");
   Site site;
   Backup backup(site);
   backup.upload();

@@ -32,7 +32,7 @@ TEST_CASE("refused replies: the client gets an error and its writes stay", "[sim
 
 TEST_CASE("refused replies: the local commands of a transaction still run", "[sim][stories]") {
   // With 3 MiB the answer arrives, but its copies don't fit.
-  Stage stage(kCoordinator, GENERATE(server::kMiB, 3 * server::kMiB));
+  Stage stage(kCoordinator, GENERATE(as<uint64_t>{}, server::kMiB, 3 * server::kMiB));
   stage.client.send_pipeline({"MULTI", "GET x", "CLIENT SETNAME new", "EXEC", "CLIENT GETNAME"});
   CHECK(stage.client.replies() == "OK, QUEUED, QUEUED, -ERR, new");
 }
