@@ -170,20 +170,20 @@ TEST_CASE("show: a killed node stays away until it is started", "[sim][live]") {
     if (!shows(R"("mode":"still")")) return;
     ++stops;
     if (stops == 1) {
-      CHECK(shows(R"("node":"n1","time_ms")"));
+      CHECK(shows(R"("node":"n1","user")"));
       CHECK(self.order("START 1") == "nobody has killed or stopped the node by hand");
       CHECK(self.order("KILL 1").empty());
       CHECK(self.order("STEP 5000").empty());
     } else if (stops == 2) {
       CHECK(shows(R"("state":"down","kept_down":true)"));
-      CHECK(shows(R"("node":"n2","time_ms")"));
+      CHECK(shows(R"("node":"n2","user")"));
       CHECK_FALSE(shows(R"("leader":"n1")"));
       CHECK(self.order("KILL 1") == "the node has no process");
       CHECK(self.order("START 1").empty());
       CHECK(self.order("STEP 5000").empty());
     } else {
       CHECK_FALSE(shows(R"("state":"down")"));
-      CHECK(shows(R"("node":"n1","time_ms")"));
+      CHECK(shows(R"("node":"n1","user")"));
       self.leave();
     }
   });
