@@ -38,9 +38,11 @@ TEST_CASE("client scenarios: transactions stay atomic under crashes and partitio
 }
 
 TEST_CASE("client scenarios: wide commands get through a rebalancing", "[sim]") {
-  check_fails_only_with({{"transactions: locks end with their epoch", {.likely = 4}}},
-                        options_of({"--shared", "--scenario", "wide-commands"}),
-                        {.checker = "wide-commands"});
+  const SimReport report =
+      run_simulation(options_of({"--shared", "--scenario", "wide-commands"}), 4);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("data: locks go on in the next epoch"));
 }
 
 TEST_CASE("client scenarios: values that are too large to fetch are pinned", "[sim]") {
