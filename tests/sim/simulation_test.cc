@@ -57,13 +57,14 @@ TEST_CASE("simulation: the same seed gives the same hash, another one another", 
 
 TEST_CASE("simulation: power cuts meet overlapping fsyncs in prewritten segments", "[sim]") {
   SimOptions options = options_of({"--alone", "--appendfsync", "always", "--faults", "power_cut",
-                                   "--workload", "writes", "--clients", "8", "--time", "10s"});
-  options.disk_latency_us = 10'000;
-  options.fault_gap_us = 500'000;
+                                   "--workload", "writes", "--clients", "24", "--time", "10s"});
+  options.disk_latency_us = 5'000;
+  options.fault_gap_us = 150'000;
   std::set<std::string> unreached = {"log: a prewritten segment begins", "log: fsyncs overlap",
                                      "log: fsyncs end out of order",
                                      "log: good frames follow a torn one"};
-  for (uint64_t seed = 1; seed <= 20 && !unreached.empty(); ++seed) {
+  // About one seed in 25 reaches the last of these.
+  for (uint64_t seed = 1; seed <= 100 && !unreached.empty(); ++seed) {
     const SimReport report = run_simulation(options, seed);
     INFO(complaints_of(report) << "\n" << replay_command(options, seed));
     CHECK(report.passed());
