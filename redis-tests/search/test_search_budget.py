@@ -87,6 +87,10 @@ class SmallNode(ClusterTest):
         wait_for_count(self.client, 1)
 
     def test_numbers_and_vectors_fail_an_index_whose_documents_can_still_be_dropped(self):
+        # Reading the numbers needs a limit of about 40 MB, and indexing them about 50.
+        server = start_quoris(*SMALL, "--memory-limit", "44mb")
+        self.addCleanup(server.stop)
+        self.client = self.enterContext(server.client())
         for schema, value in (("NUMERIC", [1] * 700000), (VECTOR, [[n] for n in range(25000)])):
             create(self.client, f"$ AS v {schema}", "JSON")
             self.client.call("JSON.SET", "plain", "$", json.dumps(value, separators=",:"))
