@@ -280,6 +280,7 @@ TEST_CASE("remote backup: the journal overtakes a base on a slow link", "[tools]
   fails_with("remote: a base counts before all of it is uploaded");
   Site site;
   Backup backup(site);
+  backup.options.retention_ms = 1'000;  // only the unfinished base keeps the first one needed
   backup.upload();
   backup.add_base(false, 2'000'000);
   site.store.on_change = [&site] { site.env.clock().spend_us(10'000'000); };
