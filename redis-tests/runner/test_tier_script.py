@@ -20,7 +20,7 @@ build_preset() { call build "$@"; }
 ctest() {
   echo " 1/10 Test  #1: base:a quick one ........   Passed    9.50 sec"
   echo " 2/10 Test #10: sim:from 0.6.0 ...   Passed   10.25 sec"
-  call ctest "$@" && echo "100% tests passed, 0 tests failed out of 10"
+  call ctest "$@" && echo "100% tests passed out of 10"
 }
 jobs=2
 """
