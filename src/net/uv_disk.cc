@@ -45,6 +45,8 @@ constexpr auto kNotInPlace = std::to_array<uint32_t>(
 constexpr size_t kDirectBlockBytes = 4096;
 constexpr size_t kDirectReadBytes = size_t{128} << 10;
 
+thread_local bool is_pool_thread = false;
+
 // A bad sector gives EIO, as does a checksum error of btrfs or ZFS. ext4 and XFS report their own
 // damaged structures with the other two.
 [[nodiscard]] Error read_error(const std::string& what, int error) {
@@ -247,6 +249,7 @@ struct UvDisk::Work {
 
   static void run(uv_work_t* request) {
     auto& work = *static_cast<Work*>(request->data);
+    is_pool_thread = true;
     work.result = work.job();
     work.finished.release();
   }
@@ -332,7 +335,10 @@ Status UvDisk::rename(const std::string& from, const std::string& to) {
   return os_error("cannot rename " + from + " to " + to, error);
 }
 
-Status UvDisk::remove(const std::string& path) { return remove_file(path); }
+// Only a job of the pool has the time for pauses.
+Status UvDisk::remove(const std::string& path) {
+  return is_pool_thread ? removal_.remove(path) : remove_file(path);
+}
 
 Status UvDisk::make_directory(const std::string& path) {
   const auto made = make_directories(path);
@@ -400,6 +406,7 @@ void UvDisk::submit(std::function<Status()> job, std::function<void(Status)> don
 void UvDisk::submit_log(LogJob job, std::function<void(Status)> done) {
   QUORIS_ASSERT(done != nullptr);
   if (is_process_copy()) return;
+  removal_.note_log_job();
   log_threads_.submit(std::move(job), std::move(done));
 }
 

@@ -17,6 +17,7 @@
 #include "base/disk.h"
 #include "net/event_loop.h"
 #include "net/log_threads.h"
+#include "net/paced_removal.h"
 
 namespace quoris::net {
 
@@ -64,6 +65,7 @@ class UvDisk final : public Disk {
   EventLoop& loop_;
   std::optional<Owner> owner_;
   std::unordered_set<Work*> pending_;
+  PacedRemoval removal_;
   LogThreads log_threads_{loop_};
 };
 
