@@ -32,9 +32,24 @@ constexpr size_t kStepUnits = 64;
 // A slice of this length can fill all the blocks that may wait for the disk.
 constexpr uint64_t kLongSnapshotSliceNs = 2'000'000;
 
-// A commit's fsync waits while the disk takes a step of the snapshot. Smaller steps shorten that
-// wait, and limit the snapshot to one step per fsync.
-constexpr uint64_t kSmallSyncBytes = uint64_t{512} << 10;
+// A commit waits for the thread during a slice, and for the disk between two syncs of the snapshot.
+// It also stalls if the snapshot uses up a volume's throughput limit. Lower values shorten these
+// waits, and make the snapshot take longer.
+struct SnapshotPace {
+  uint64_t slice_ns;
+  uint64_t sync_bytes;
+  uint64_t bytes_per_us;
+};
+
+constexpr SnapshotPace kFullPace{
+    .slice_ns = 400'000, .sync_bytes = SnapshotWriter::kSyncBytes, .bytes_per_us = UINT64_MAX};
+constexpr SnapshotPace kPaceBesideCommits{
+    .slice_ns = 150'000, .sync_bytes = uint64_t{256} << 10, .bytes_per_us = 80};
+constexpr uint64_t kSnapshotPauseUs = 1'000;
+// Bytes are counted in whole blocks, so the walk may be this far ahead of its rate before its
+// pauses grow. A huge value causes no longer pause than the second figure.
+constexpr uint64_t kSnapshotLeadUs = 4'000;
+constexpr uint64_t kSnapshotLeadMaxUs = 50'000;
 
 // The simulator slows some snapshots down, so that writes come between the pieces of a document or
 // a Bloom filter.
@@ -285,17 +300,25 @@ void Saving::slice(const TimeShare& share) {
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
   const bool is_long = share.is_left(kLongSnapshotSliceNs);
-  writer_->set_sync_bytes(spares_commits(began) && !is_long ? kSmallSyncBytes
-                                                            : SnapshotWriter::kSyncBytes);
+  const SnapshotPace& pace = spares_commits(began) && !is_long ? kPaceBesideCommits : kFullPace;
+  const uint64_t bytes_before = writer_->figures().bytes;
+  writer_->set_sync_bytes(pace.sync_bytes);
   do {
     phase = is_long ? writer_->step_and_write(kStepUnits) : writer_->step(kStepUnits);
     if (phase != SnapshotWriter::Phase::walking) break;
     if (is_slowed_down(storage_.store())) return schedule_slice(kSlowPauseUs);
-  } while (runtime_.env().clock.monotonic_ns() - began < kSliceNs || share.is_left());
-  if (writer_) durability_.space().note_snapshot_progress(writer_->figures().bytes);
+  } while (runtime_.env().clock.monotonic_ns() - began < pace.slice_ns || share.is_left());
+  if (!writer_) return;
+  const uint64_t bytes = writer_->figures().bytes;
+  durability_.space().note_snapshot_progress(bytes);
   if (phase == SnapshotWriter::Phase::through) return end_walk();
   if (phase != SnapshotWriter::Phase::walking && phase != SnapshotWriter::Phase::waiting) return;
-  schedule_slice(kPauseUs);
+  const uint64_t now_us = began / kNsPerUs;
+  paced_until_us_ =
+      std::min(std::max(paced_until_us_, now_us) + (bytes - bytes_before) / pace.bytes_per_us,
+               now_us + kSnapshotLeadMaxUs);
+  schedule_slice(std::max(paced_until_us_ - now_us, kSnapshotLeadUs + kSnapshotPauseUs) -
+                 kSnapshotLeadUs);
 }
 
 // What was emitted so far gets its place in the log, and has to be durable before the snapshot is

@@ -3,13 +3,13 @@
 //
 // Begun by BGSAVE, SAVE, BGREWRITEAOF, `save` points, SHUTDOWN, and by itself when the log has
 // outgrown the data (auto-aof-rewrite-*). One at a time: who asks meanwhile gets the one that runs,
-// or one more behind it (request). A slice of the walk runs from a timer, at most kSliceNs of every
-// kPauseUs + kSliceNs, so no client waits longer for it than that. Where `appendonly` is off the
-// log is written just for that while. When a snapshot is durable the manifest names it and the one
-// before; older files go to Retention. What changed while nothing was logged is in no log, so no
-// recovery may go across such a gap: before a log is opened behind one the manifest has a log_end,
-// and a snapshot made then is the only one it names. A snapshot of no data at all needs nothing
-// that stands before it, and on a disk that is short of space none keeps an older one.
+// or one more behind it (request). The walk runs in short slices from a timer, and is paced while
+// commits wait for the same disk. Where `appendonly` is off the log is written just for that while.
+// When a snapshot is durable the manifest names it and the one before; older files go to Retention.
+// What changed while nothing was logged is in no log, so no recovery may go across such a gap:
+// before a log is opened behind one the manifest has a log_end, and a snapshot made then is the
+// only one it names. A snapshot of no data at all needs nothing that stands before it, and on a
+// disk that is short of space none keeps an older one.
 //
 //   idle -> awaiting_log -> starting -> walking -> awaiting_sync -> closing -> publishing -> idle
 //
@@ -51,9 +51,6 @@ class Saving {
     closing,        // the file is being completed and synced
     publishing,     // a job replaces the manifest, and removes older snapshots
   };
-
-  static constexpr uint64_t kSliceNs = 400'000;
-  static constexpr uint64_t kPauseUs = 1'000;
 
   Saving(Runtime& runtime, Storage& storage, Durability& durability)
       : runtime_(runtime), storage_(storage), durability_(durability), stagger_(runtime, storage) {}
@@ -178,7 +175,7 @@ class Saving {
   void schedule_slice(uint64_t delay_us);
   void log_replica_states();
   void slice(const TimeShare& share);
-  // Returns true if the snapshot should sync in small steps, which makes it slower.
+  // Returns true if the snapshot should be paced, which makes it slower.
   [[nodiscard]] bool spares_commits(uint64_t now_ns);
   void end_walk();
   void finished(const Result<persistence::SnapshotInfo>& info);
@@ -213,6 +210,7 @@ class Saving {
   persistence::LogPosition begin_{0};      // of the log when the walk began
   persistence::LogPosition sliced_at_{0};  // of the log at the last slice
   uint64_t log_grew_ns_ = 0;               // when a slice last found the log longer
+  uint64_t paced_until_us_ = 0;            // when the bytes so far are due at the pace's rate
   persistence::LogPosition end_{0};        // of the log when the walk ended
   bool was_empty_ = false;                 // there was no data when the walk that runs began
   bool lacked_space_ = false;              // the last one failed, and space was known to be scarce
