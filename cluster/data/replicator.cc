@@ -21,9 +21,6 @@ namespace quoris::data {
 
 namespace {
 
-// The buffer for encoding changes is freed when it has grown past this.
-constexpr size_t kEncodedKept = kLargeItemBytes;
-
 // While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 4;
 
@@ -505,7 +502,6 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
                        raw(partition), at(partition).replica().state().position.count, bytes.size(),
                        raw(at(partition).entry().epoch), format_keys(batch));
   }
-  if (encoded_.size() > kEncodedKept) std::string().swap(encoded_);
   context_.touched().add(partition);
 }
 
@@ -546,6 +542,8 @@ void Replicator::tick() {
   coordinator_.tick();
   local_reads_.tick();
   if (is_new_second) prune();
+  // No module accounts for this buffer, so it must not outlast the changes that have grown it.
+  if (is_new_second) std::string().swap(encoded_);
   if (is_new_second) context_.recent_changes().on_second();
   access_sync_.tick();
   run_next_anti_entropy();

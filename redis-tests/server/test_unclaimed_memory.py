@@ -249,6 +249,12 @@ class Growth(unittest.TestCase):
                 site.client.pipeline([("FT.ALIASADD", f"{number:0200}", "first")
                                       for number in range(600)])
 
+    def test_buffers_for_replication_do_not_outlast_their_changes(self):
+        with contextlib.ExitStack() as stack:
+            site = Site(stack, 3)
+            with site.claiming_growth():
+                site.client.call("SET", "k", bytes(250 * KIB))
+
     def drawn_trials(self, numbers):
         """Runs trials on one site, until the next needs another. Every fourth site is a cluster."""
         with contextlib.ExitStack() as stack:

@@ -29,6 +29,9 @@ constexpr uint64_t kStoreWorkOfTurn = 40'000;
 // the peer's other messages would wait behind them for more turns.
 constexpr size_t kResyncBytesOfTurn = size_t{96} << 10;
 
+// A tick frees the buffer for frames if it is larger, because no module accounts for it.
+constexpr size_t kFrameBufferKeptBytes = size_t{32} << 10;
+
 bool is_stalled_by_fault(Peers::Peer& peer) {
   constexpr uint8_t kStalledTicks = 2;
   if (peer.stalled_ticks == 0 && peer.pipe.change_bytes() > 0 &&
@@ -190,6 +193,7 @@ void Peers::receive_all(LogIndex map, const Receiver& receiver) {
 
 void Peers::tick() {
   has_ticked_ = true;
+  if (frame_parts_.capacity() > kFrameBufferKeptBytes) std::string().swap(frame_parts_);
   for (auto& [node, peer] : peers_) {
     if (peer.delay_ticks > 0) --peer.delay_ticks;
     if (peer.stalled_ticks > 0 && --peer.stalled_ticks == 0) peer.pipe.drop_changes();
