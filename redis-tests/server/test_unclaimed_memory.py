@@ -255,6 +255,15 @@ class Growth(unittest.TestCase):
             with site.claiming_growth():
                 site.client.call("SET", "k", bytes(250 * KIB))
 
+    def test_a_loaded_chunk_of_a_filter_is_not_kept(self):
+        with contextlib.ExitStack() as stack:
+            site = Site(stack, 1)
+            site.client.call("BF.RESERVE", "filter", 0.01, 1_000_000)
+            after_header, _ = site.client.call("BF.SCANDUMP", "filter", 0)
+            chunk = site.client.call("BF.SCANDUMP", "filter", after_header)
+            with site.claiming_growth():
+                site.client.call("BF.LOADCHUNK", "filter", *chunk)
+
     def drawn_trials(self, numbers):
         """Runs trials on one site, until the next needs another. Every fourth site is a cluster."""
         with contextlib.ExitStack() as stack:

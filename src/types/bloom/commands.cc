@@ -456,7 +456,7 @@ void handle_loadchunk(DataContext& context) {
   if (chunk.size() > start->bytes_left) {
     return reply.error("ERR invalid chunk - Too big for current filter");
   }
-  std::string& records = context.writer().record_buffer();
+  std::string records;  // the shared buffer would keep a copy of the chunk until its next use
   append_record(records, {.kind = Record::Kind::bytes,
                           .layer = static_cast<uint32_t>(start->layer),
                           .number = start->offset,
