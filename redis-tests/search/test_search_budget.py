@@ -33,6 +33,24 @@ def wait_for_count(client, count):
     wait_until(lambda: client.raw(*COUNT) == b"*1\r\n:%d\r\n" % count, "the index is built", 60)
 
 
+def drop_huge_documents(test, client):
+    """Even the values of these documents, or the matches of their paths, don't fit."""
+    numbers = [1] * 700000
+    for path, schema, value, wrong in (("$", "NUMERIC", numbers, [1, "x"]),
+                                       ("$[*]", "NUMERIC", numbers, [1, "x"]),
+                                       ("$", "TAG", [""] * 700000, ["", 1]),
+                                       ("$", VECTOR, [[n] for n in range(25000)], [[1], []])):
+        with test.subTest(path=path, schema=schema):
+            client.call("FLUSHALL")
+            create(client, f"{path} AS v {schema}", "JSON")
+            client.call("JSON.SET", "d:wrong", "$", json.dumps(wrong))
+            client.call("JSON.SET", "{d:1}plain", "$", json.dumps(value, separators=",:"))
+            client.call("RENAME", "{d:1}plain", "d:1")
+            test.assertIn(b"OOM the index", client.raw(*COUNT))
+            client.call("FT.DROPINDEX", "docs", "DD")
+            test.assertEqual(client.call("KEYS", "*"), [b"d:wrong"])
+
+
 class SmallNode(ClusterTest):
     def setUp(self):
         super().setUp()
@@ -87,17 +105,7 @@ class SmallNode(ClusterTest):
         wait_for_count(self.client, 1)
 
     def test_numbers_and_vectors_fail_an_index_whose_documents_can_still_be_dropped(self):
-        # Reading the numbers needs a limit of about 40 MB, and indexing them about 50.
-        server = start_quoris(*SMALL, "--memory-limit", "44mb")
-        self.addCleanup(server.stop)
-        self.client = self.enterContext(server.client())
-        for schema, value in (("NUMERIC", [1] * 700000), (VECTOR, [[n] for n in range(25000)])):
-            create(self.client, f"$ AS v {schema}", "JSON")
-            self.client.call("JSON.SET", "plain", "$", json.dumps(value, separators=",:"))
-            self.client.call("RENAME", "plain", "d:1")
-            self.assert_refused("OOM the index", *COUNT)
-            self.client.call("FT.DROPINDEX", "docs", "DD")
-            self.assertEqual(self.client.call("DBSIZE"), 0)
+        drop_huge_documents(self, self.client)
 
     def test_a_large_query_is_refused_and_cursors_give_way(self):
         create(self.client, "ids TAG")
@@ -130,6 +138,10 @@ class SmallNode(ClusterTest):
 
 
 class SmallCluster(ClusterTest):
+    def test_the_documents_of_a_failed_index_can_be_dropped_after_the_split(self):
+        cluster = self.cluster(1, *SMALL, "--partitions", "8", "--request-timeout", "30000")
+        drop_huge_documents(self, self.enterContext(cluster.nodes[0].client()))
+
     def test_a_transaction_is_refused_whole_and_all_replicas_fail_and_return(self):
         cluster = self.cluster(3, *SMALL, "--request-timeout", "30000")
         cluster.wait_settled()

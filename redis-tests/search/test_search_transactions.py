@@ -124,6 +124,26 @@ class OnePartition(unittest.TestCase):
         self.assertEqual(self.plain("DBSIZE"), 2)
         self.assertEqual(self.multi(CREATE, *books(3), "FT.DROP books", "DBSIZE")[-1], 2)
 
+    def test_a_drop_finds_the_same_documents_with_and_without_a_built_index(self):
+        schema = ("ON JSON PREFIX 1 j: SCHEMA $.t AS t TAG $.m[*] AS m TAG $..n AS n NUMERIC "
+                  "$.g AS g GEO $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")
+        valid = ('{}', '{"t":true}', '{"t":["a",null]}', '{"m":[true]}', '{"m":[["a"]]}',
+                 '{"m":["a","b",null]}', '{"n":[1,2]}', '{"n":1,"a":{"n":2}}', '{"g":"3,4"}',
+                 '{"v":[1,2]}', '{"v":[[1,2],[3,4]]}')
+        wrong = ('{"t":7}', '{"t":[true]}', '{"m":[true,"a"]}', '{"m":["a",true]}',
+                 '{"m":["a","b",1]}', '{"m":[["a"],"b"]}', '{"n":[1],"a":{"n":2}}',
+                 '{"g":"0,89"}', '{"v":[1]}', '{"v":[[1,2],[3]]}')
+        writes = [("JSON.SET", f"j:{text}", "$", text) for text in valid + wrong]
+        exists = [("EXISTS", key) for _, key, _, _ in writes]
+        kept = [0] * len(valid) + [1] * len(wrong)
+        self.multi(*writes)
+        self.multi("FT.CREATE json " + schema, "FT.DROPINDEX json DD")
+        self.assertEqual(self.multi(*exists), kept)
+        self.multi("FT.CREATE json " + schema, *writes)
+        self.assertEqual(self.plain("FT.SEARCH json * LIMIT 0 0"), [len(valid)])
+        self.plain("FT.DROPINDEX json DD")
+        self.assertEqual(self.multi(*exists), kept)
+
     def test_a_drop_with_a_count_keeps_the_index_until_it_is_empty(self):
         self.plain("FT.ALIASADD all books")
         for wrong in ("COUNT 5", "DD COUNT 0", "DD COUNT x", "DD COUNT"):

@@ -87,23 +87,19 @@ void commit_catalog(command::DataContext& context, const Catalog& catalog,
 }
 
 // A key with a value of the wrong type is no document, so the fields of each key are read.
-Result<std::vector<std::string>> scan_for_documents(command::DataContext& context,
-                                                    const Schema& schema, size_t count,
-                                                    MemoryAccount* account) {
+std::vector<std::string> scan_for_documents(command::DataContext& context, const Schema& schema,
+                                            size_t count) {
   std::vector<std::string> keys;
   const DocumentReader reader(schema, context.breath());
   const int64_t over_ms = context.writer().over_ms();
   Work work = Work::unlimited();
-  bool fits = true;
   context.keyspace().for_each([&](const store::Entry& entry) {
     context.step();
-    if (!schema.covers(entry.key()) || !reader.due_times(entry, over_ms, work)) return true;
-    MemoryCharge memory(account);
-    if (reader.read(entry, over_ms, work, memory)) keys.emplace_back(entry.key());
-    fits = !memory.is_refused();
-    return fits && keys.size() <= count;
+    if (schema.covers(entry.key()) && reader.accepts(entry, over_ms, work)) {
+      keys.emplace_back(entry.key());
+    }
+    return keys.size() <= count;
   });
-  if (!fits) return Error{Errc::no_space, kNoMemoryForCommand};
   return keys;
 }
 
@@ -116,7 +112,6 @@ Result<std::vector<std::string>> documents_to_delete(command::DataContext& conte
     return schema_errors::of(schema_errors::kNeedsAllPartitions);
   }
   Engine* const engine = usable_engine(context);
-  if (engine == nullptr) return scan_for_documents(context, *schema, count, nullptr);
   std::vector<std::string> keys;
   const auto list = [&](const Index& index) {
     const DocumentTable& documents = index.documents();
@@ -127,9 +122,8 @@ Result<std::vector<std::string>> documents_to_delete(command::DataContext& conte
       if (keys.size() > count) break;
     }
   };
-  if (engine->with_ready_index(*schema, list)) return keys;
-  return scan_for_documents(context, *schema, count,
-                            context.is_replayed() ? nullptr : &engine->query_memory());
+  if (engine != nullptr && engine->with_ready_index(*schema, list)) return keys;
+  return scan_for_documents(context, *schema, count);
 }
 
 // Distinguishes an index from another that has taken its name between two steps of a drop.

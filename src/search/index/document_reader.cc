@@ -59,15 +59,42 @@ class ContentBuilder {
       }
       if (is_list_of_values(only)) return add_items(only);
     }
-    // A path can match one value many times, so the matches could be far larger than any document.
-    size_t bytes = 0;
-    return std::ranges::all_of(matches, [&](Json match) {
-      bytes += match.packed_size();
-      return bytes <= types::json::kDocumentBytesMax && add_json(match);
-    });
+    return std::ranges::all_of(matches, [this](Json match) { return add_match(match); });
+  }
+
+  // Checks a path's matches by the rules of add_matches(), but keeps only the last value. Returns
+  // the indexed bytes of all values, or nothing if the field is rejected.
+  std::optional<size_t> check_matches(const FieldPath& path, Json root, Work& work,
+                                      Breath& breath) {
+    keeps_values_ = false;
+    Json first;
+    size_t count = 0;
+    const auto check = [&](Json match) {
+      if (++count > 1) return (count > 2 || add_match(first)) && add_match(match);
+      first = match;
+      return true;
+    };
+    if (!path.all_matches(root, work, breath, check)) return std::nullopt;
+    if (count == 1 && !add_matches({&first, 1})) return std::nullopt;
+    work.spend(discarded_values_);
+    return discarded_bytes_ + indexed_bytes(content_);
   }
 
  private:
+  // A path can match one value many times, so the matches could be far larger than any document.
+  bool add_match(Json match) {
+    matched_bytes_ += match.packed_size();
+    return matched_bytes_ <= types::json::kDocumentBytesMax && add_json(match);
+  }
+
+  void discard_values() {
+    ++discarded_values_;
+    discarded_bytes_ += indexed_bytes(content_);
+    content_.texts.clear();
+    content_.numbers.clear();
+    content_.vectors.clear();
+  }
+
   template <class Items>
   [[nodiscard]] bool may_append(const Items& items, size_t count = 1) {
     if (items.size() + count <= items.capacity()) return true;
@@ -91,6 +118,7 @@ class ContentBuilder {
   }
 
   bool add_json(Json value) {
+    if (!keeps_values_) discard_values();
     if (value.kind() == JsonKind::null) return true;
     if (field_.type == FieldType::vector) return add_vector(value);
     if (field_.type != FieldType::numeric) {
@@ -134,6 +162,10 @@ class ContentBuilder {
   const Field& field_;
   FieldContent& content_;
   MemoryCharge& memory_;
+  size_t matched_bytes_ = 0;
+  bool keeps_values_ = true;
+  size_t discarded_values_ = 0;
+  size_t discarded_bytes_ = 0;
 };
 
 enum class FieldVerdict : uint8_t { valid, invalid, too_large };
@@ -212,6 +244,24 @@ DocumentReader::Contents DocumentReader::read(const store::Entry& entry, int64_t
     const auto value = store::HashView(entry, over_ms).find(schema_.fields[field].identifier);
     return valid_if(!value || builder.add_hash_value(*value));
   });
+}
+
+bool DocumentReader::accepts(const store::Entry& entry, int64_t over_ms, Work& work) const {
+  if (!due_times(entry, over_ms, work)) return false;
+  MemoryCharge unlimited;
+  // The fields of a hash are views, except for one vector each.
+  if (entry.type() != store::Type::json) return read(entry, over_ms, work, unlimited).has_value();
+  size_t bytes = 0;
+  for (size_t i = 0; i < paths_.size(); ++i) {
+    const Field& field = schema_.fields[i];
+    FieldContent content;
+    const std::optional<size_t> field_bytes =
+        ContentBuilder(field, content, unlimited)
+            .check_matches(paths_[i], types::json::root_of(entry), work, breath_);
+    if (!field_bytes) return false;
+    if (!field.no_index) bytes += *field_bytes;
+  }
+  return bytes <= kIndexedBytesMax;
 }
 
 DocumentReader::Contents DocumentReader::read_json(types::json::Value root, Work& work,

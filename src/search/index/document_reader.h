@@ -45,6 +45,10 @@ class DocumentReader {
   [[nodiscard]] Contents read(const store::Entry& entry, int64_t over_ms, Work& work,
                               MemoryCharge& memory) const;
 
+  // Returns true if the entry is a document, and read() would reject none of its fields. It needs
+  // memory for only one value at a time, so it also works for a document that can't be indexed.
+  [[nodiscard]] bool accepts(const store::Entry& entry, int64_t over_ms, Work& work) const;
+
   // These two read values that are not stored yet. REQUIRES: the schema is for their type of key.
   [[nodiscard]] Contents read_json(types::json::Value root, Work& work, MemoryCharge& memory) const;
   [[nodiscard]] Contents read_pairs(std::span<const std::string_view> names_and_values, Work& work,

@@ -8,6 +8,12 @@
 #include "types/json/path/matches.h"
 
 namespace quoris::search {
+namespace {
+
+constexpr size_t kStepsPerPath = 10;
+constexpr size_t kStepsPerJsonStep = 2;
+
+}  // namespace
 
 std::optional<double> parse_field_number(std::string_view text) {
   const std::optional<double> number = parse_double(text);
@@ -37,8 +43,6 @@ FieldPath::FieldPath(std::string_view text) {
 std::optional<std::vector<types::json::Value>> FieldPath::find(types::json::Value root, Work& work,
                                                                Breath& breath,
                                                                MemoryGuard& memory) const {
-  constexpr size_t kStepsPerPath = 10;
-  constexpr size_t kStepsPerJsonStep = 2;
   std::vector<types::json::Value> values;
   if (path_ == nullptr) return values;
   const uint64_t before = breath.total();
@@ -50,6 +54,16 @@ std::optional<std::vector<types::json::Value>> FieldPath::find(types::json::Valu
   values.reserve(matches->all.size());
   for (const types::json::Match& match : matches->all) values.push_back(match.value);
   return values;
+}
+
+bool FieldPath::all_matches(types::json::Value root, Work& work, Breath& breath,
+                            const std::function<bool(types::json::Value)>& test) const {
+  if (path_ == nullptr) return true;
+  const uint64_t before = breath.total();
+  types::json::Budget budget(breath);
+  const bool is_accepted = types::json::all_matches(root, path_->segments, budget, test);
+  work.spend(kStepsPerPath + kStepsPerJsonStep * (breath.total() - before));
+  return is_accepted;
 }
 
 }  // namespace quoris::search

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -41,6 +42,10 @@ class FieldPath {
   [[nodiscard]] std::optional<std::vector<types::json::Value>> find(types::json::Value root,
                                                                     Work& work, Breath& breath,
                                                                     MemoryGuard& memory) const;
+
+  // Returns true if `test` accepts every match, and the path exceeds no limit. It keeps no match.
+  [[nodiscard]] bool all_matches(types::json::Value root, Work& work, Breath& breath,
+                                 const std::function<bool(types::json::Value)>& test) const;
 
  private:
   std::shared_ptr<const types::json::Path> path_;  // shared, because a Path can't be copied

@@ -1,5 +1,7 @@
 #include "search/transaction/atomic_query.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "search/engine.h"
@@ -8,6 +10,11 @@
 #include "search/schema/drop_options.h"
 
 namespace quoris::search {
+namespace {
+
+constexpr size_t kStepsToVisit = 10;
+
+}  // namespace
 
 AtomicQuery::AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath)
     : engine_(engine),
@@ -22,8 +29,8 @@ Status AtomicQuery::charge(size_t steps) {
 }
 
 Status AtomicQuery::add(const store::Entry& entry) {
-  constexpr size_t kStepsToVisit = 10;
   if (!request_.schema->covers(entry.key())) return charge(kStepsToVisit);
+  if (query_.wanted == NodeQuery::Wanted::keys) return add_key(entry);
   Breather* const breather = this;
   if (added_ == nullptr)
     added_ = std::make_unique<Index>(request_.schema, breather, &engine_.query_memory());
@@ -31,6 +38,20 @@ Status AtomicQuery::add(const store::Entry& entry) {
   added_->put(entry, work, query_.now_ms);
   if (added_->refusal() || !added_memory_.resize(added_->memory())) {
     return Error{Errc::no_space, std::string(kNoMemoryForCommand)};
+  }
+  return charge(kStepsToVisit + work.spent());
+}
+
+size_t AtomicQuery::wanted_keys() const {
+  return drop_count(std::vector<std::string_view>(query_.words.begin(), query_.words.end()));
+}
+
+// A drop must work for an index that has run out of memory, so it builds no temporary one.
+Status AtomicQuery::add_key(const store::Entry& entry) {
+  if (!reader_) reader_.emplace(*request_.schema, breath_);
+  Work work = Work::unlimited();
+  if (added_keys_.size() <= wanted_keys() && reader_->accepts(entry, query_.now_ms, work)) {
+    added_keys_.emplace_back(entry.key());
   }
   return charge(kStepsToVisit + work.spent());
 }
@@ -66,12 +87,9 @@ Result<bool> AtomicQuery::run_on_engine(const Scope& scope, std::vector<std::str
 }
 
 Status AtomicQuery::run_on_added(const EntryLookup& lookup, std::vector<std::string>& items) {
+  std::ranges::move(std::exchange(added_keys_, {}), std::back_inserter(items));
   if (added_ == nullptr) return Done{};
   const Scope scope{.now_ms = query_.now_ms};
-  if (query_.wanted == NodeQuery::Wanted::keys) {
-    list_keys(*added_, scope, items);
-    return Done{};
-  }
   Result<JobOptions> options = job_options();
   if (!options) return options.error();
   Job job(request_, std::move(*options));
@@ -95,8 +113,7 @@ Status AtomicQuery::append(const Partial& partial, std::vector<std::string>& ite
 
 void AtomicQuery::list_keys(const Index& index, const Scope& scope,
                             std::vector<std::string>& keys) {
-  const size_t count =
-      drop_count(std::vector<std::string_view>(query_.words.begin(), query_.words.end()));
+  const size_t count = wanted_keys();
   const DocumentTable& documents = index.documents();
   for (DocId id = documents.next(1); id != kEndOfDocs && keys.size() <= count;
        id = documents.next(id + 1)) {

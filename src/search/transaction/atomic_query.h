@@ -9,6 +9,7 @@
 
 #include "base/fields.h"
 #include "search/engine/atomic_loop.h"
+#include "search/index/document_reader.h"
 #include "search/index/index.h"
 #include "search/results/job.h"
 
@@ -43,7 +44,7 @@ class AtomicQuery final : private Breather {
   // The references outlive this object. The request needs no plan if keys are wanted.
   AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath);
 
-  // Adds a key, if the schema covers it, to a temporary index.
+  // Adds a key, if the schema covers it, to a temporary index. A drop only lists the documents.
   [[nodiscard]] Status add(const store::Entry& entry);
 
   // Both append to the items of a NodeAnswer. The first returns false without an index.
@@ -58,6 +59,8 @@ class AtomicQuery final : private Breather {
   [[nodiscard]] Status charge(size_t steps);
   [[nodiscard]] Result<JobOptions> job_options();
   [[nodiscard]] Status append(const Partial& partial, std::vector<std::string>& items);
+  [[nodiscard]] size_t wanted_keys() const;
+  [[nodiscard]] Status add_key(const store::Entry& entry);
   void list_keys(const Index& index, const Scope& scope, std::vector<std::string>& keys);
 
   Engine& engine_;
@@ -66,6 +69,8 @@ class AtomicQuery final : private Breather {
   Breath& breath_;
   MemoryCharge added_memory_;
   std::unique_ptr<Index> added_;
+  std::optional<DocumentReader> reader_;  // with added_keys_, replaces added_ if keys are wanted
+  std::vector<std::string> added_keys_;
   AtomicLoop loop_;
 };
 

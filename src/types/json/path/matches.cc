@@ -4,6 +4,8 @@
 #include <array>
 #include <compare>
 
+#include "base/assert.h"
+
 namespace quoris::types::json {
 
 namespace {
@@ -239,6 +241,17 @@ Checked<Matches> find_matches(Value root, Segments segments, Wanted wanted, Budg
   if (budget.is_exceeded()) return std::string(errors::kTooManySteps);
   if (matches.all.size() > budget.matches_max()) return std::string(errors::kTooManyMatches);
   return matches;
+}
+
+bool all_matches(Value root, Segments segments, Budget& budget,
+                 const std::function<bool(Value)>& test) {
+  QUORIS_ASSERT(!budget.is_replayed());
+  size_t count = 0;
+  const auto take = [&](Value value, uint32_t /*depth*/) {
+    return budget.spend(steps_of_count(value)) && ++count <= budget.matches_max() && test(value);
+  };
+  return Search(root, budget, MatchSink(&take), nullptr).walk(root, segments) &&
+         !budget.is_exceeded();
 }
 
 }  // namespace quoris::types::json

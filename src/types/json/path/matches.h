@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -33,5 +34,10 @@ enum class Wanted : uint8_t { first_value, values, positions };
 // Fails only if a limit is exceeded.
 [[nodiscard]] Checked<Matches> find_matches(Value root, std::span<const Segment> segments,
                                             Wanted wanted, Budget& budget);
+
+// Returns true if `test` accepts every match, and no limit is exceeded. It stores no match.
+// REQUIRES: the budget is not for a replayed command.
+[[nodiscard]] bool all_matches(Value root, std::span<const Segment> segments, Budget& budget,
+                               const std::function<bool(Value)>& test);
 
 }  // namespace quoris::types::json
