@@ -129,6 +129,48 @@ class OneNode(Checks, unittest.TestCase):
         self.assertEqual(self.client.call("CLIENT", "KILL", "ID", killed_id), 1)
         wait_until(lambda: send_queue_bytes(self.node.port) == 0, "the connections are reset")
 
+    def stalled_client(self, *last_command):
+        """Its replies are all in the kernel, and are too few for the node to have measured them."""
+        client = self.connect(self.node)
+        client.send_raw(encode(("GET", "page")) * 4 + encode(("RPUSH", "done", 1)) +
+                        (encode(last_command) if last_command else b""))
+        self.client.call("BLPOP", "done", 0)
+        wait_until(lambda: send_queue_bytes(self.node.port) > len(PAGE), "the replies are queued")
+        return client
+
+    def expect_reset(self):
+        wait_until(lambda: send_queue_bytes(self.node.port) == 0, "the connection is reset")
+
+    def hold_input(self, size):
+        client = self.stalled_client()
+        client.send_raw(unfinished(size))
+        wait_until(lambda: b" qbuf=%d " % len(unfinished(size)) in
+                   self.client.call("CLIENT", "LIST"), "the input has arrived")
+        return client
+
+    def test_a_shed_client_leaves_no_send_queue_behind(self):
+        self.hold_input(30 * MIB)
+        self.client.pipeline([("SETRANGE", number, 130_000, "x") for number in range(700)])
+        self.expect(self.node, "disconnected", "rpush")
+        self.expect_reset()
+
+    def test_an_evicted_client_leaves_no_send_queue_behind(self):
+        self.hold_input(2 * MIB)
+        self.client.call("CONFIG", "SET", "maxmemory-clients", "1mb")
+        self.expect_reset()
+
+    def test_a_client_above_the_input_limit_leaves_no_send_queue_behind(self):
+        client = self.hold_input(2 * MIB)
+        self.client.call("CONFIG", "SET", "client-query-buffer-limit", "1mb")
+        client.send_raw(b"x")
+        self.expect_reset()
+
+    def test_a_client_above_the_output_limit_leaves_no_send_queue_behind(self):
+        self.client.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 1mb 0 0")
+        self.stalled_client("SUBSCRIBE", "news")
+        self.client.call("PUBLISH", "news", bytes(2 * MIB))
+        self.expect_reset()
+
     def test_an_http_body_that_does_not_fit_is_refused(self):
         connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=30)
         self.addCleanup(connection.close)

@@ -43,7 +43,7 @@ class Stream {
   // The same without a system call, as it counts in Host::send_queue_bytes().
   [[nodiscard]] virtual size_t counted_send_queue() const { return 0; }
 
-  // Makes the close a reset. Otherwise the kernel keeps the send queue, and goes on delivering it.
+  // Makes the close a reset if output is undelivered. Otherwise the kernel keeps the send queue.
   virtual void reset_on_close() const {}
 
   // Stops and starts the reading of requests: a session that must not be served now.

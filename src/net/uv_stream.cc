@@ -370,6 +370,7 @@ size_t UvStream::unsent() const {
 size_t UvStream::send_queue() const { return send_queue_bytes(descriptor()); }
 
 void UvStream::reset_on_close() const {
+  if (queue_ == nullptr && send_queue() == 0) return;
   const linger at_once{.l_onoff = 1, .l_linger = 0};
   setsockopt(descriptor(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
 }

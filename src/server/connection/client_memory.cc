@@ -288,12 +288,12 @@ void ClientMemory::shed_stalled() {
 void ClientMemory::evict(Session& session) {
   ++runtime_.stats().evicted_clients;
   total_ -= std::exchange(session.counted_memory, 0);
+  session.stream().reset_on_close();  // no budget counts the send queue of a closed socket
   session.close_now();
 }
 
 void ClientMemory::disconnect(Session& session, std::string_view reason) {
-  if (send_queue_of(session) >= MemoryBudget::kSmallHolderBytes) session.stream().reset_on_close();
-  if (session.closes_now()) return;
+  if (session.closes_now()) return session.stream().reset_on_close();
   const command::Command* const last = session.last_command;
   storage_.memory_incidents().report(MemoryAction::disconnected, session,
                                      last == nullptr ? std::string_view() : last->full_name,

@@ -401,6 +401,7 @@ void Replies::check_limit(Session& session, size_t more_bytes) {
       "slowly, or requests too much data at once",
       raw(session.id()), session.stream().peer_address(), pending,
       stranger ? "the limit for unauthenticated clients" : "client-output-buffer-limit");
+  session.stream().reset_on_close();
   session.close_now();
 }
 

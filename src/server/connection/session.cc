@@ -138,6 +138,7 @@ void Session::parse(size_t count) {
                           "closing client id={} addr={}: its query buffer exceeded the limit of {} "
                           "bytes. Send smaller requests, or raise client-query-buffer-limit",
                           raw(id_), stream_->peer_address(), limits.buffer_max);
+    stream_->reset_on_close();
     close_now();
     return;
   }
