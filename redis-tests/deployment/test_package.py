@@ -13,10 +13,10 @@ import unittest
 
 from support import bare_debian, kubernetes_example, namespaces
 from support.bare_debian import Machine, Server, Service, run
-from support.harness import QUORIS, ROOT, need_quoris, wait_until
+from support.harness import ROOT, wait_until
+from support.packages import package, products
 
 CONFIG = "/etc/quoris/quoris.conf"
-PACKAGING_S = 600  # compressing the debug symbols takes minutes on a busy machine
 FRAME_WITHOUT_LINE = r"quoris::program::Server::run\(\) in "
 FRAME_WITH_LINE = r"quoris::program::Server::run\(\) at \S*src/program/server.cc:\d+"
 
@@ -24,22 +24,6 @@ FRAME_WITH_LINE = r"quoris::program::Server::run\(\) at \S*src/program/server.cc
 @functools.cache
 def why_not():
     return bare_debian.why_not() or namespaces.why_not()
-
-
-@functools.cache
-def products():
-    """The paths of the files that scripts/package has made of the program that is tested."""
-    need_quoris()
-    build = os.path.dirname(QUORIS)
-    if not os.path.exists(os.path.join(build, "cmake_install.cmake")):
-        raise unittest.SkipTest(f"{build} is no build directory")
-    output = run(os.path.join(ROOT, "scripts/package"), "--build", build, within_s=PACKAGING_S)
-    paths = output.splitlines()[-4:]
-    return dict(zip(("debug tarball", "tarball", "debug deb", "deb"), paths))
-
-
-def package():
-    return products()["deb"]
 
 
 def crash_report(server):

@@ -20,6 +20,7 @@ MARKS = {
         # Bounds on elapsed time or on CPU time.
         "test_backup_transactions.Recover.test_a_prepared_part_*",
         "test_beside_sentinel.*",
+        "test_changelog.*",
         "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
@@ -76,6 +77,7 @@ MARKS = {
         "test_beside_sentinel.*.test_every_job_*",
         "test_beside_sentinel.*.test_they_neither_*",
         "test_beside_sentinel.OfValkey.*",
+        "test_changelog.*",
         "test_chart_installed.*",
         "test_dashboard_clusters.FiveNodes.*",
         "test_dashboard_clusters.ThreeNodes.test_a_primary_that_is_cut_off_*",

@@ -27,11 +27,11 @@ PROBER = direct_opener(ssl._create_unverified_context())  # as the kubelet's pro
 
 
 class Pod:
-    def __init__(self, manifest, address):
+    def __init__(self, manifest, address, prefix=()):
         self.name, self.uid = manifest["metadata"]["name"], manifest["metadata"]["uid"]
         self.app, self.spec = manifest["metadata"]["labels"]["app"], manifest["spec"]
         self.container = self.spec["containers"][0]
-        self.address = address
+        self.address, self.prefix = address, prefix
         self.process = self.hook = self.execute = self.kill_at = self.reported = None
         self.is_ready = self.is_terminating = False
         self.restart_at = 0
@@ -59,10 +59,11 @@ class Pod:
 
 
 class Kubelet(threading.Thread):
-    def __init__(self, plane, images):
-        """`images` maps the name of an image to its server binary."""
+    def __init__(self, plane, images, network=None):
+        """`images` maps the name of an image to its server binary. With a `network`, each pod gets
+        a network namespace in it, and the caller must be in one too."""
         super().__init__(daemon=True)
-        self.plane, self.images = plane, images
+        self.plane, self.images, self.network = plane, images, network
         self.folder = pathlib.Path(plane.folder, "kubelet")
         self.folder.mkdir()
         self.hosts = self.folder / "hosts"
@@ -100,7 +101,7 @@ class Kubelet(threading.Thread):
         for uid in self.pods.keys() - manifests.keys():
             self.pods.pop(uid).kill()
         for uid in manifests.keys() - self.pods.keys():
-            pod = Pod(manifests[uid], next(self.addresses))
+            pod = self.new_pod(manifests[uid])
             self.plane.api("POST", f"pods/{pod.name}/binding", {
                 "metadata": {"name": pod.name}, "target": {"name": f"host-of-{pod.name}"}})
             self.pods[uid] = pod
@@ -110,6 +111,12 @@ class Kubelet(threading.Thread):
                 self.terminate(pod)
             else:
                 self.keep_running(pod)
+
+    def new_pod(self, manifest):
+        if not self.network:
+            return Pod(manifest, next(self.addresses))
+        place = self.network.plug_in()
+        return Pod(manifest, place.address, place.command)
 
     def publish_names(self):
         lines = []
@@ -199,7 +206,8 @@ class Kubelet(threading.Thread):
         def execute(command):
             with open(self.log(pod.name), "ab") as log:
                 return subprocess.Popen(
-                    ["unshare", "--mount", "sh", "-ec", mounts, "sh", *map(relocate, command)],
+                    [*pod.prefix, "unshare", "--mount", "sh", "-ec", mounts, "sh",
+                     *map(relocate, command)],
                     env={name: relocate(value) for name, value in variables.items()},
                     cwd=paths.get(pod.container.get("workingDir"), home), stdout=log, stderr=log,
                     start_new_session=True)

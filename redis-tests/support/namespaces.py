@@ -14,6 +14,8 @@ Needs root, the `ip` of iproute2, `nsenter`, a kernel with bridges and veth; for
 """
 
 import atexit
+import contextlib
+import ctypes
 import itertools
 import os
 import shutil
@@ -41,6 +43,11 @@ def run(*words, check=True):
 
 def ip(*words, check=True):
     run("ip", *words, check=check)
+
+
+def enter(file):
+    if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) != 0:
+        raise OSError(ctypes.get_errno(), f"cannot enter {file.name}")
 
 
 def namespaces():
@@ -109,6 +116,17 @@ class Port:
     def command(self):
         """What goes before a command so that it runs here; the process id stays the same."""
         return ["nsenter", f"--net=/run/netns/{self.namespace}"]
+
+    @contextlib.contextmanager
+    def entered(self):
+        """Runs this thread here, with the threads and processes that it starts meanwhile."""
+        with open("/proc/thread-self/ns/net", "rb") as home, \
+                open(f"/run/netns/{self.namespace}", "rb") as here:
+            enter(here)
+            try:
+                yield
+            finally:
+                enter(home)
 
     def tell(self, other, ethernet):
         """Where packets for the other one go, whatever it answers to ARP."""
