@@ -35,7 +35,8 @@ size_t parsed_memory(const Catalog& catalog) {
 
 void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
   state.catalog = std::move(catalog);
-  state.catalog_memory.set(parsed_memory(*state.catalog));
+  // A node that joins a cluster replaces its store, so the tally is attached anew each time.
+  state.store.count_memory_of(state.catalog_memory.emplace(parsed_memory(*state.catalog)));
   state.indexes.follow(*state.catalog);
   state.marks.set_watching(!state.catalog->indexes().empty());
   state.owner.note_deferred();
@@ -46,7 +47,6 @@ void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
 Engine::Engine(store::Store& store, bool is_partitioned, EngineOwner& owner, Breather* breather)
     : state_(new EngineState{
           .store = store, .is_partitioned = is_partitioned, .owner = owner, .breather = breather}) {
-  store.count_memory_of(state_->catalog_memory);
 }
 
 Engine::~Engine() = default;
@@ -151,7 +151,7 @@ void Engine::tick(int64_t monotonic_ms) {
 
 EngineStatus Engine::status() const {
   EngineStatus all = state_->indexes.status();
-  all.catalog_memory = state_->catalog_memory.value();
+  all.catalog_memory = state_->catalog_memory ? state_->catalog_memory->value() : 0;
   all.marked_keys = state_->marks.size();
   all.is_catalog_damaged = state_->catalog->is_damaged();
   all.cursors = state_->cursors.size();

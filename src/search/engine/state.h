@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "base/tally.h"
 #include "search/engine/index_set.h"
@@ -21,7 +22,7 @@ class EngineState {
   Breather* breather = nullptr;
 
   std::shared_ptr<const Catalog> catalog = std::make_shared<const Catalog>();
-  Tally catalog_memory{};                             // part of Store::memory()
+  std::optional<Tally> catalog_memory{};              // part of Store::memory()
   store::Version stored_version = store::kNoVersion;  // of the store's catalog, when last seen
   IndexSet indexes{store, owner, breather};
   Marks marks{store, indexes, owner};
