@@ -238,9 +238,25 @@ class Growth(unittest.TestCase):
                 with self.subTest(name):
                     site.trial(Repetition(*commands[name], varied), setup)
 
-    def test_the_parsed_catalog_of_indexes(self):
+    def test_small_keys_of_each_type(self):
         with contextlib.ExitStack() as stack:
             site = Site(stack, 1)
+            for group in FILLERS:
+                site.reset(None)
+                with self.subTest(group), site.claiming_growth():
+                    site.reset(group)
+
+    def test_long_names_of_consumer_groups(self):
+        with contextlib.ExitStack() as stack:
+            site = Site(stack, 1)
+            with site.claiming_growth():
+                site.client.pipeline([("XGROUP", "CREATE", "k", f"{number:01000}", 0, "MKSTREAM")
+                                      for number in range(1000)])
+
+    def test_the_parsed_catalog_of_indexes(self):
+        """Nodes that join a cluster replace their store, so they are checked too."""
+        with contextlib.ExitStack() as stack:
+            site = Site(stack, 3)
             site.client.call("FT.CREATE", "first", "SCHEMA", "f", "TAG")
             with site.claiming_growth():
                 site.client.call("FT.CREATE", "second", "STOPWORDS", 10_000, *range(10_000),

@@ -15,14 +15,20 @@ namespace quoris::store {
 namespace {
 
 constexpr size_t kGroupBytes = size_class(32 + sizeof(StreamValue::Groups::value_type));
+// Even an empty std::deque has allocated its map and one node.
+constexpr size_t kEmptyDequeBytes = 64 + 512;
+
+size_t group_bytes(std::string_view name) {
+  return kGroupBytes + (name.size() < sizeof(std::string) / 2 ? 0 : size_class(name.size() + 1));
+}
 
 }  // namespace
 
 // --- as a large value ---------------------------------------------------------------------------
 
 size_t StreamValue::memory() const {
-  return size_class(sizeof(StreamValue)) + blocks_.size() * sizeof(StreamBlock) + block_memory_ +
-         group_memory_ + groups_.size() * kGroupBytes + (producers_ ? producers_->memory() : 0);
+  return size_class(sizeof(StreamValue)) + kEmptyDequeBytes + blocks_.size() * sizeof(StreamBlock) +
+         block_memory_ + group_memory_ + (producers_ ? producers_->memory() : 0);
 }
 
 size_t StreamValue::free_some(size_t count_max) {
@@ -33,7 +39,7 @@ size_t StreamValue::free_some(size_t count_max) {
   }
   while (freed < count_max && !groups_.empty()) {
     const size_t some = groups_.begin()->second.free_some(count_max - freed);
-    if (some == 0) groups_.erase(groups_.begin());
+    if (some == 0) remove_group(groups_.begin()->first);
     freed += std::max<size_t>(some, 1);
   }
   if (freed < count_max && producers_) freed += producers_->free_some(count_max - freed);
@@ -181,8 +187,14 @@ void StreamValue::change_block(StreamBlock& block, Change&& change) {
 void StreamValue::add_block(size_t index, StreamBlock block) {
   block_memory_ += block.memory();
   length_ += block.count();
-  const auto place = blocks_.begin() + static_cast<std::ptrdiff_t>(index);
-  radix_nodes_ += radix_nodes_of(blocks_, blocks_.insert(place, std::move(block)));
+  const auto offset = static_cast<std::ptrdiff_t>(index);
+  // insert() would put the first block in front of the deque's empty node, and allocate another.
+  if (blocks_.empty()) {
+    blocks_.push_back(std::move(block));
+  } else {
+    blocks_.insert(blocks_.begin() + offset, std::move(block));
+  }
+  radix_nodes_ += radix_nodes_of(blocks_, blocks_.begin() + offset);
 }
 
 void StreamValue::remove_block(size_t index) {
@@ -248,12 +260,15 @@ void StreamValue::trim(StreamId up_to) {
 StreamGroup& StreamValue::group(std::string_view name) {
   const auto found = groups_.find(name);
   if (found != groups_.end()) return found->second;
+  group_memory_ += group_bytes(name);
   return groups_.try_emplace(std::string(name), group_memory_).first->second;
 }
 
 void StreamValue::remove_group(std::string_view name) {
   const auto found = groups_.find(name);
-  if (found != groups_.end()) groups_.erase(found);
+  if (found == groups_.end()) return;
+  group_memory_ -= group_bytes(name);
+  groups_.erase(found);
 }
 
 StreamProducers& StreamValue::mutable_producers() {
