@@ -1,11 +1,14 @@
 #include "net/paced_removal.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <csignal>
 #include <filesystem>
@@ -21,9 +24,15 @@ namespace {
 
 // A pause is this many times as long as its step, up to the limit.
 constexpr uint64_t kPausePerStep = 3;
-constexpr uint64_t kRemovalPauseMaxNs = 3 * kNsPerMs;
+constexpr uint64_t kRemovalPauseMaxNs = 5 * kNsPerMs;
 // On a slow or busy disk the steps grow, so that a removal still frees 256 MiB a second.
 constexpr uint64_t kRemovalNsPerByteMax = 4;
+
+// With less free space, writes may be waiting for what a removal frees.
+constexpr uint64_t kAmpleVolumeBytes = uint64_t{1} << 30;
+// On a stacked or shared file system, a lease misses some readers.
+constexpr auto kLocalFileSystems =
+    std::to_array<uint32_t>({EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC});
 
 // The kernel grants a write lease only if no other descriptor or mapping of the file exists.
 bool is_last_reference(int descriptor) {
@@ -44,9 +53,17 @@ bool PacedRemoval::is_log_in_use() const {
   return uv_hrtime() < log_in_use_until_ns_.load(std::memory_order_relaxed);
 }
 
+bool PacedRemoval::suits_volume_of(const std::string& path) {
+  struct statfs volume = {};
+  return statfs(path.c_str(), &volume) == 0 &&
+         std::ranges::contains(kLocalFileSystems, static_cast<uint32_t>(volume.f_type)) &&
+         volume.f_bavail * static_cast<uint64_t>(volume.f_bsize) >= kAmpleVolumeBytes;
+}
+
 Status PacedRemoval::remove(const std::string& path) {
   struct stat state = {};
-  if (!is_log_in_use() || lstat(path.c_str(), &state) != 0 || state.st_size <= kStepBytes) {
+  if (!is_log_in_use() || lstat(path.c_str(), &state) != 0 || state.st_size <= kStepBytes ||
+      !suits_volume_of(path)) {
     return remove_file(path);
   }
   const std::unique_lock turn(pacing_, std::try_to_lock);
@@ -65,7 +82,7 @@ Status PacedRemoval::remove(const std::string& path) {
 void PacedRemoval::truncate_in_steps(int descriptor, int64_t size) const {
   for (int64_t step = kStepBytes; size > step && is_log_in_use();) {
     const uint64_t began_ns = uv_hrtime();
-    size -= step;
+    size = (size - step) / kStepBytes * kStepBytes;
     if (ftruncate(descriptor, size) != 0) return;
     const uint64_t pause_ns =
         std::min(kPausePerStep * (uv_hrtime() - began_ns), kRemovalPauseMaxNs);

@@ -21,11 +21,15 @@ namespace quoris::net {
 
 class PacedRemoval {
  public:
-  // Larger steps delay an fsync for longer. Smaller ones cost more system calls.
-  static constexpr int64_t kStepBytes = int64_t{1} << 20;
+  // Larger steps delay an fsync for longer. A cut within a huge page would zero the rest of that
+  // page, which a finished sendfile() may still refer to.
+  static constexpr int64_t kStepBytes = int64_t{2} << 20;
 
   // Makes removals paced for the next second.
   void note_log_job();
+
+  // Returns true if the file's volume has ample space, and shows who has the file open.
+  [[nodiscard]] static bool suits_volume_of(const std::string& path);
 
   // Blocks until the space is free. A missing file is no error.
   [[nodiscard]] Status remove(const std::string& path);

@@ -13,7 +13,7 @@
 
 namespace quoris::net::paced_removal_test {
 
-constexpr int64_t kFileBytes = 5 * PacedRemoval::kStepBytes;
+constexpr int64_t kFileBytes = 3 * PacedRemoval::kStepBytes + 1;
 
 struct LargeFile {
   LargeFile() {
@@ -38,8 +38,15 @@ struct LargeFile {
 
 TEST_CASE_METHOD(LargeFile, "paced removal: a file shrinks in steps beside the log", "[net]") {
   removal.note_log_job();
-  CHECK(size_after_removal() < kFileBytes);
+  const bool is_paced = PacedRemoval::suits_volume_of(path);
+  const int64_t size = size_after_removal();
+  CHECK((size < kFileBytes) == is_paced);
+  CHECK((size % PacedRemoval::kStepBytes == 0) == is_paced);
   CHECK(removal.remove(path));
+}
+
+TEST_CASE("paced removal: it is only for local disks", "[net]") {
+  CHECK_FALSE(PacedRemoval::suits_volume_of("/dev/shm"));
 }
 
 TEST_CASE_METHOD(LargeFile, "paced removal: an idle log causes no steps", "[net]") {

@@ -5,10 +5,13 @@
 
 namespace quoris::server::snapshot_pace_test {
 
-TEST_CASE("snapshot pace: only commits that need an fsync slow a snapshot", "[durability]") {
-  const bool is_durable = GENERATE(true, false);
+TEST_CASE("snapshot pace: durable commits slow a snapshot, unless the disk is tight",
+          "[durability]") {
   DurableMachine machine;
-  machine.set("appendfsync", is_durable ? "always" : "everysec");
+  bool is_paced = false;
+  SECTION("the default") { is_paced = true; }
+  SECTION("commits need no fsync") { machine.set("appendfsync", "everysec"); }
+  SECTION("the disk is tight") { machine.disk().set_capacity(uint64_t{200} << 20); }
   machine.set("auto-aof-rewrite-percentage", "0");
   REQUIRE(machine.start());
   for (int key = 0; key < 400; ++key) {
@@ -25,7 +28,7 @@ TEST_CASE("snapshot pace: only commits that need an fsync slow a snapshot", "[du
   }
   // 24 MB take 300 ms at the limited rate.
   CHECK(took_ms > 0);
-  CHECK((took_ms > 200) == is_durable);
+  CHECK((took_ms > 200) == is_paced);
   CHECK(took_ms < 400);
 }
 

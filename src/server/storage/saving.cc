@@ -288,7 +288,9 @@ bool Saving::spares_commits(uint64_t now_ns) {
                                runtime_.values().appendfsync == AppendFsync::always &&
                                now_ns < log_grew_ns_ + kNsPerSecond;
   const bool outruns_log = persistence::distance(begin_, appended) <= writer_->figures().bytes / 2;
-  return do_commits_sync && outruns_log && !runtime_.is_stopping();
+  // On a tight disk, writes would be refused before a paced snapshot has freed the log.
+  return do_commits_sync && outruns_log && !durability_.space().is_scarce() &&
+         !runtime_.is_stopping();
 }
 
 void Saving::slice(const TimeShare& share) {
