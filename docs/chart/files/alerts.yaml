@@ -219,7 +219,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ $labels.instance }}: maxmemory is reached or the data fills memory-limit, so writes get -OOM. Delete keys, raise `maxmemory` (`memory-limit` if that is 0), or change `maxmemory-policy`.
+            {{ $labels.instance }}: maxmemory is reached or the data fills memory-limit, so writes get -OOM. Delete keys, acknowledge and trim streams, raise `maxmemory` (`memory-limit` if that is 0), or change `maxmemory-policy`.
       - alert: QuorisStandbyMemoryFull
         expr: >-
           quoris_condition{name="standby-memory-full"}

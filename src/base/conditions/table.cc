@@ -385,8 +385,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "memory-full",
      .severity = Severity::critical,
      .cause = "maxmemory is reached or the data fills memory-limit, so writes get -OOM",
-     .remedy = "Delete keys, raise `maxmemory` (`memory-limit` if that is 0), or change "
-               "`maxmemory-policy`.",
+     .remedy = "Delete keys, acknowledge and trim streams, raise `maxmemory` (`memory-limit` if "
+               "that is 0), or change `maxmemory-policy`.",
      .alert_minutes = 1},
     {.id = Condition::standby_memory_full,
      .name = "standby-memory-full",

@@ -253,7 +253,9 @@ void SnapshotExport::on_versions(const Responses& responses) {
     version = std::max(version, parse_uint64(answer.keys).value_or(rdb::kVersionOfRedis88));
   }
   if (rdb::is_valkey(options_.dialect) && version > rdb::version_for(rdb::ValueType::hash_timed)) {
-    return end("ERR Valkey can't load a stream with idempotent producers (XADD IDMP, XCFGSET)");
+    return end(
+        "ERR Valkey can't load a stream with idempotent producers (XADD IDMP, XCFGSET). Drain and "
+        "delete such streams first");
   }
   file_.set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kVersionOfRedis88)),
                         options_.dialect);
