@@ -230,6 +230,7 @@ class Growth(unittest.TestCase):
             site = Site(stack, 1)
             commands = {command[0]: command for command in site.commands}
             for name, varied, setup in (("xreadgroup", ("consumer",), ()),
+                                        ("xdel", ("key",), ()),
                                         ("hexpire", ("key",), ()),
                                         ("rename", ("key", "newkey"), ()),
                                         ("subscribe", ("channel",), ()),

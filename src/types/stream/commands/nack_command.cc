@@ -98,7 +98,7 @@ void handle_xnack(DataContext& context) {
   store::StreamRecords records;
   records.in_group(name);
   records.consumer(store::kReleasedOwner, context.now_ms());
-  int64_t rank = group->last_release_rank(context.breath());
+  int64_t rank = 0;
   std::map<StreamId, uint64_t> deliveries;  // an ID may be given twice
   size_t released = 0;
   for (const StreamId id : *ids) {
@@ -109,6 +109,8 @@ void handle_xnack(DataContext& context) {
     uint64_t& count =
         deliveries.try_emplace(id, is_pending ? found->second.deliveries : 0).first->second;
     count = deliveries_after_nack(*request, count);
+    // This may build the group's index, whose memory is counted only with a change.
+    if (released == 0) rank = group->last_release_rank(context.breath());
     if (rank < std::numeric_limits<int64_t>::max()) ++rank;
     records.pending(id, rank, count);
     ++released;

@@ -181,6 +181,7 @@ void for_each_claimable(DataContext& context, const StreamValue& stream, const R
                         const Visit& visit) {
   if (!request.claim_idle_ms) return;
   const StreamGroup& group = *stream.find_group(request.group);
+  if (group.pending().empty()) return;
   StreamValue::Finder entries(stream);
   for (const store::StreamClaimOrder& next : group.claim_order(context.breath())) {
     context.step();

@@ -47,6 +47,7 @@ StreamConsumer& StreamGroup::see(std::string_view consumer, int64_t now_ms) {
   found->second.seen_ms = now_ms;
   found->second.active_ms = now_ms;
   found->second.polled_ms = 0;
+  if (claim_order_ != nullptr) count_index();
   return found->second;
 }
 
@@ -137,7 +138,7 @@ void StreamGroup::unindex(StreamId id, const StreamPending& pending) {
 
 void StreamGroup::count_index() {
   memory_ -= index_bytes_;
-  index_bytes_ = claim_order_->size() * kClaimOrderBytes;
+  index_bytes_ = size_class(sizeof *claim_order_) + claim_order_->size() * kClaimOrderBytes;
   memory_ += index_bytes_;
 }
 

@@ -15,8 +15,13 @@ namespace quoris::store {
 namespace {
 
 constexpr size_t kGroupBytes = size_class(32 + sizeof(StreamValue::Groups::value_type));
-// Even an empty std::deque has allocated its map and one node.
-constexpr size_t kEmptyDequeBytes = 64 + 512;
+
+// A std::deque allocates whole nodes and a map of them, even while it is empty.
+size_t deque_bytes(size_t blocks) {
+  constexpr size_t kNodeBytes = 512;
+  constexpr size_t kMapBytes = 64;
+  return kMapBytes + (blocks / (kNodeBytes / sizeof(StreamBlock)) + 1) * kNodeBytes;
+}
 
 size_t group_bytes(std::string_view name) {
   return kGroupBytes + (name.size() < sizeof(std::string) / 2 ? 0 : size_class(name.size() + 1));
@@ -27,8 +32,8 @@ size_t group_bytes(std::string_view name) {
 // --- as a large value ---------------------------------------------------------------------------
 
 size_t StreamValue::memory() const {
-  return size_class(sizeof(StreamValue)) + kEmptyDequeBytes + blocks_.size() * sizeof(StreamBlock) +
-         block_memory_ + group_memory_ + (producers_ ? producers_->memory() : 0);
+  return size_class(sizeof(StreamValue)) + deque_bytes(blocks_.size()) + block_memory_ +
+         group_memory_ + (producers_ ? producers_->memory() : 0);
 }
 
 size_t StreamValue::free_some(size_t count_max) {
