@@ -21,9 +21,9 @@ def create(client, schema, on="HASH"):
     client.call("FT.CREATE", "docs", "ON", on, "PREFIX", 1, "d:", "SCHEMA", *schema.split())
 
 
-def fill(client):
-    """Stores 12 MiB, and returns the keys."""
-    keys = range(56)
+def fill(client, count=56):
+    """Stores 12 MiB by default, and returns the keys."""
+    keys = range(count)
     for key in keys:
         client.call("SET", key, "x" * 220000)
     return keys
@@ -76,7 +76,7 @@ class SmallNode(ClusterTest):
         self.client.call("HSET", "d:1", "ids", IDS)
 
     def test_json_is_estimated_at_its_path(self):
-        fill(self.client)
+        fill(self.client, 40)  # from about 60 on, even parsing the JSON doesn't fit
         create(self.client, f"$.a.ids AS ids TAG $.v[*] AS v {VECTOR}", "JSON")
         self.client.call("JSON.SET", "d:1", "$", '{"a":{"ids":[]},"v":[]}')
         ids = json.dumps(IDS.split(","))
