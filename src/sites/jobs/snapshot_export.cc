@@ -130,6 +130,7 @@ void SnapshotExport::begin() {
   ++attempt_;
   const uint16_t count = runtime_.replication() == nullptr ? 1 : runtime_.partitions();
   std::vector<PartitionIndex> partitions;
+  partitions.reserve(count);
   for (uint16_t i = 0; i < count; ++i) partitions.push_back(PartitionIndex{i});
   options_.dialect = usable_dialect(runtime_.replication(), options_);
   const Action for_copy =

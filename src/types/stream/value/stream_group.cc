@@ -15,6 +15,7 @@ constexpr size_t kPendingBytes = size_class(kTreeNode + sizeof(StreamGroup::Pend
                                  size_class(kTreeNode + sizeof(StreamId));
 
 constexpr size_t kClaimOrderBytes = size_class(kTreeNode + sizeof(StreamClaimOrder));
+constexpr size_t kEmptyIndexBytes = size_class(sizeof(std::set<StreamClaimOrder>));
 
 size_t consumer_bytes(std::string_view name) {
   const size_t text = name.size() < sizeof(std::string) / 2 ? 0 : size_class(name.size() + 1);
@@ -138,7 +139,7 @@ void StreamGroup::unindex(StreamId id, const StreamPending& pending) {
 
 void StreamGroup::count_index() {
   memory_ -= index_bytes_;
-  index_bytes_ = size_class(sizeof *claim_order_) + claim_order_->size() * kClaimOrderBytes;
+  index_bytes_ = kEmptyIndexBytes + claim_order_->size() * kClaimOrderBytes;
   memory_ += index_bytes_;
 }
 
