@@ -392,6 +392,10 @@ void Executor::serve_blocked_clients() { exec_.waiting().serve(); }
 
 bool Executor::has_room_for_messages() const { return shared_.message_gate().has_room(); }
 
+bool Executor::holds_messages(PartitionIndex partition) const {
+  return shared_.message_gate().holds_messages(partition);
+}
+
 void Executor::publish_committed() { shared_.message_gate().release(); }
 
 void Executor::on_takeover(PartitionIndex partition, member::Continuity continuity) {

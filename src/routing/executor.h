@@ -88,6 +88,7 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool awaits_indexing(std::string_view content, bool is_read) override;
   void serve_blocked_clients() override;
   [[nodiscard]] bool has_room_for_messages() const override;
+  [[nodiscard]] bool holds_messages(PartitionIndex partition) const override;
   void publish_committed() override;
   void on_takeover(PartitionIndex partition, member::Continuity continuity) override;
   [[nodiscard]] member::Requester requester() const override;

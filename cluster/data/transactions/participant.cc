@@ -172,6 +172,12 @@ void Participant::grant(const Call& call, const LockStep& step) {
   grant.refusals = std::move(refusals);
   grant.watch_tokens = context_.transactions().watch_tokens(index_, footprint);
   grant.link_state = context_.transactions().link_state(index_);
+  // The sequencer may learn of a commit before this primary does, so the batch's messages could
+  // overtake those of earlier writes. A gated answer leaves behind them.
+  if (context_.executor().holds_messages(index_) &&
+      !QUORIS_PLANTED("transactions: a grant overtakes held messages")) {
+    return answer(call, Level::quorum, encode_grant(grant));
+  }
   // The grant may show changes that can still be lost. The vote waits for them, and no result of
   // the batch counts without the votes of all its partitions.
   if (!progress_.is_on_quorum(replica_.state().position.count)) {

@@ -178,6 +178,9 @@ class Executor {
   // Returns false if writes have to wait, because too many messages wait for their commits.
   [[nodiscard]] virtual bool has_room_for_messages() const { return true; }
 
+  // Returns true if messages wait for the commit of a write to this partition.
+  [[nodiscard]] virtual bool holds_messages(PartitionIndex /*partition*/) const { return false; }
+
   // Called in each turn after the acknowledgements were counted, and before any answer leaves.
   virtual void publish_committed() {}
 

@@ -41,6 +41,8 @@ class MessageGate final : public PubSub::Gate {
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
+  [[nodiscard]] bool holds_messages(PartitionIndex index) const { return queues_.contains(index); }
+
   // For tests.
   void set_limit(size_t bytes) { bytes_max_ = bytes; }
 

@@ -36,6 +36,35 @@ TEST_CASE("commit: a grant does not wait for a quorum, but the reply does", "[si
   CHECK(client.replies() == "11 1");
 }
 
+// The sequencer's replica of x stands in for the vote of a primary that gets no acknowledgements.
+TEST_CASE("commit: the messages of a batch follow those of earlier writes", "[sim][stories]") {
+  tell("transactions: a grant overtakes held messages", [] {
+    ScriptedCluster cluster({.replicas = {{"x", {kPrimaryX, kSequencer, kReplica1}}}});
+    Connection& subscriber = cluster.connect(kSequencer);
+    subscriber.expect("SUBSCRIBE news", "subscribe news 1");
+    for (const Role replica : {kSequencer, kReplica1}) cluster.set_disk_latency(replica, 80'000);
+    Connection& first = cluster.connect(kPrimaryX);
+    Connection& second = cluster.connect(kSequencer);
+    const std::string script = R"lua(EVAL "redis.call('PUBLISH', 'news', )lua"
+                               R"lua('count=' .. redis.call('INCR', 'x')) return 0" )lua";
+    first.send(script + "1 x");
+    second.send(script + "2 x y");
+    const auto hold_acknowledgements = [&cluster](Role from) -> const Hold& {
+      return cluster.hold<data::Acknowledged, data::Acknowledgements>(from, {kPrimaryX});
+    };
+    const Hold& one = hold_acknowledgements(kSequencer);
+    const Hold& other = hold_acknowledgements(kReplica1);
+    cluster.run(300);
+    cluster.release(one);
+    cluster.release(other);
+    REQUIRE(first.replies() + second.replies() == "00");
+    cluster.run();
+    const std::string& heard = subscriber.unparsed();
+    REQUIRE(heard.contains("count=2"));
+    return heard.find("count=1") < heard.find("count=2");
+  });
+}
+
 // The grant shows a value of x that is then lost with its primary.
 std::string reply_despite_lost_value(const std::string& transaction) {
   ScriptedCluster cluster;
