@@ -161,9 +161,11 @@ struct Decoded {
 
 // Size of the element that begins at `at`.
 [[nodiscard, gnu::always_inline]] inline size_t size_at(const char* at) {
-  // The common case is a branch, so that a walk does not wait for the arithmetic.
+  // The common cases are branches, so that a walk does not wait for the arithmetic.
   const uint8_t head = layout::head_at(at);
   if (head <= layout::kShortMax) return size_t{head} + 2;
+  if (head >= layout::kSmall) [[likely]]
+    return 2;
   const size_t body = layout::body_size_at(at);
   return body + layout::tail_size(body);
 }
