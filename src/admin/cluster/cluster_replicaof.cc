@@ -86,15 +86,22 @@ void end_cluster_source(NodeContext& context, bool is_forced) {
   Modules& node = context.node();
   const std::string none = format_no_source(node.runtime.env().rng.below(UINT64_MAX));
   // Shared by the step and the fence, which both outlive this call.
-  const auto is_refused = std::make_shared<bool>(false);
-  const auto step = [none, is_forced, is_refused](
+  const auto refusal = std::make_shared<std::string_view>();
+  const auto step = [&node, none, is_forced, refusal](
                         const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
     const std::string name(kSourceSetting);
     if (is_forced || QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
       return topology::SetSetting{.name = name, .value = none};
     }
-    *is_refused = is_loading_from_source(map);
-    if (!*is_refused) {
+    // This node may have learned of the source only from the refusal of its first proposal.
+    node.replicaof.look();
+    if (node.replicaof.awaits_full_sync() &&
+        !QUORIS_PLANTED("server: a node with a stale map promotes an empty standby")) {
+      *refusal = kPromotionBeforeSync;
+      return std::nullopt;
+    }
+    *refusal = is_loading_from_source(map) ? kPromotionWhileLoading : "";
+    if (refusal->empty()) {
       const std::optional<SourceSetting> source = source_in(map);
       if (source && source->is_fenced()) return begin_promotion(map);
       return while_source_unchanged(map, name, none);
@@ -102,8 +109,8 @@ void end_cluster_source(NodeContext& context, bool is_forced) {
     const std::string flag(kSourceLoadingSetting);
     return while_loading_unchanged(map, flag, *map.find_setting(flag));
   };
-  const auto fence = [&node, is_refused, client = context.session().id()](const ChangeDone& done) {
-    if (*is_refused) return done(std::string(kPromotionWhileLoading));
+  const auto fence = [&node, refusal, client = context.session().id()](const ChangeDone& done) {
+    if (!refusal->empty()) return done(std::string(*refusal));
     if (node.shared_data == nullptr) return done({});
     await_promoted_map(node, client, node.runtime.env().clock.monotonic_ns(), done);
   };

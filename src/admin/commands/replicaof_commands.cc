@@ -33,9 +33,7 @@ namespace errors = command::errors;
 std::string promotion_error(Modules& node) {
   if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
   if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
-  if (!node.replicaof.awaits_full_sync()) return {};
-  return "ERR this standby is empty, and has not synced with its source. Wait for "
-         "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
+  return std::string(node.replicaof.awaits_full_sync() ? kPromotionBeforeSync : "");
 }
 
 // Only a journal can show that a source has this site's history. With one, the link decides.

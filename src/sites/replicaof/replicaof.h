@@ -37,6 +37,10 @@ struct HolderMemory;
 
 inline constexpr std::string_view kAlreadyConnectedReply =
     "+OK Already connected to specified master\r\n";
+inline constexpr std::string_view kPromotionBeforeSync =
+    "ERR this standby is empty, and has not synced with its source. Wait for "
+    "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
+
 inline constexpr std::string_view kPromotionWhileLoading =
     "LOADING a full sync has loaded only a part of the source's keys. Wait for "
     "master_link_status:up, or accept the loss with REPLICAOF NO ONE FORCE";

@@ -437,6 +437,18 @@ TEST_CASE("cluster replicaof: incomplete data is promoted only by force", "[repl
   CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
 }
 
+TEST_CASE("cluster replicaof: a node with a stale map promotes no empty standby", "[replica]") {
+  fails_with("server: a node with a stale map promotes an empty standby");
+  ThreeMembers members;
+  members.world.isolate(2);
+  members.run(3'000);
+  REQUIRE(members.ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  InlineClient client(members, 2);
+  members.world.mend();
+  CHECK_THAT(client.ask("REPLICAOF NO ONE", 5'000), Catch::Contains("has not synced"));
+  CHECK(client.ask("REPLICAOF NO ONE FORCE", 2'000) == "+OK");
+}
+
 TEST_CASE("cluster replicaof: every node shows the link, unless it is cut off", "[replica]") {
   FollowingMembers members;
   members.copy(dump({}));
