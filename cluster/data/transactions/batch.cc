@@ -447,11 +447,9 @@ Batch::Run Batch::run(Workspace& workspace) {
   }
   // Locking more for the speculative requests is cheaper than a batch of their own.
   if (workspace.is_speculative() && !is_spent && runs_ < kEagerRunsMax) result.kept = 0;
-  if (result.kept > 0) {
-    has_written_ = kept_mutations > 0;
-    workspace.split(outbox.open_batch().first(kept_mutations));
-  }
+  if (result.kept > 0) workspace.split(outbox.open_batch().first(kept_mutations));
   runner.end_run(result.kept);
+  if (result.kept > 0) has_written_ = kept_mutations > 0 || runner.has_messages();
   outbox.end();
   busy_runs_us_ += context_.busy().busy_us() - busy_us;
   return result;

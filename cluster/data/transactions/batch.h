@@ -38,6 +38,8 @@ class Batch {
 
   [[nodiscard]] Level level() const { return level_; }
 
+  // A message counts as a write. Without locks until the commit, later messages could overtake it.
+  // Without a commit record, a retry after a failover would publish it again.
   [[nodiscard]] bool has_written() const { return has_written_; }
 
   // Returns true for the partition that has caused Phase::unavailable.

@@ -337,14 +337,12 @@ void Sequencer::decide() {
   context_.parts().outbox.begin();
   context_.transactions().on_decided();
   if (batch_->level() == Level::all) replica_due_us_.reset();
-  // Messages need a commit record too, or a retry after a failover would publish them again.
-  const bool commits = batch_->has_written() || context_.transactions().has_messages();
+  const bool commits = batch_->has_written();
   if (commits) {
     for (const Transaction& one : batch_->requests()) {
       runner.attach_result(one.from, one.request, one.reply);
     }
-    commits_.commit(batch_->id(),
-                    batch_->has_written() ? batch_->partitions() : std::vector<PartitionIndex>());
+    commits_.commit(batch_->id(), batch_->partitions());
   }
   context_.parts().outbox.end();
   if (commits) {

@@ -65,6 +65,25 @@ TEST_CASE("commit: the messages of a batch follow those of earlier writes", "[si
   });
 }
 
+TEST_CASE("commit: the message of a batch that only reads precedes those of later writes",
+          "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& subscriber = cluster.connect();
+  subscriber.expect("SUBSCRIBE news", "subscribe news 1");
+  Connection& reader = cluster.connect();
+  Connection& writer = cluster.connect(kPrimaryX);
+  const Hold& commit = cluster.hold<data::Change>(kSequencer, kReplicas);
+  reader.send(R"lua(EVAL "redis.call('GET', 'x') redis.call('PUBLISH', 'news', 'read')" 2 x y)lua");
+  cluster.await(commit);
+  writer.send(R"lua(EVAL "redis.call('INCR', 'x') redis.call('PUBLISH', 'news', 'wrote')" 1 x)lua");
+  cluster.release(commit);
+  REQUIRE(reader.replies() + writer.replies() == "nilnil");
+  cluster.run();
+  const std::string& heard = subscriber.unparsed();
+  REQUIRE(heard.contains("wrote"));
+  CHECK(heard.find("read") < heard.find("wrote"));
+}
+
 // The grant shows a value of x that is then lost with its primary.
 std::string reply_despite_lost_value(const std::string& transaction) {
   ScriptedCluster cluster;
