@@ -86,6 +86,11 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
       return Error{Errc::unsupported, what + "\n`restore --partial` restores the rest"};
     reader.print("THE RESTORE MAY LACK WRITES: " + what);
   }
+  if (options.restores_settings) {
+    reader.print("the settings are those of the base of " +
+                 restore::format_time(reader.catalog.bases[point->base].time_ms) +
+                 ": repeat any later CONFIG SET");
+  }
   Manifest manifest{.users = *users, .settings = archive->manifest().settings};
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
   manifest.catalog = store::stored_catalog(*store, false).bytes;
