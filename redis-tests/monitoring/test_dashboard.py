@@ -63,6 +63,11 @@ class MadeUp(BrowserTest):
         self.assertRegex(page.text("#topology"),
                          r"(?s)link up, 42 s behind.*10.0.0.9\s*3 MB behind, silent.*full sync")
         self.assertIn("silent for 30 s, remote backup 3 min old", page.text("#topology"))
+        self.assertEqual(
+            page.run("followerCard({ address: 'a:0', state: 'online', silent_s: 0,"
+                     " remote_lag_s: 5, awaits_upload: true })"),
+            {"name": "Backup", "where": "a", "grade": "warn",
+             "text": "in sync, no upload confirmed yet"})
         self.assertIn("Standby of 10.1.0.1:6379", page.text("#standby"))
         self.assertIn("Standby: ", page.run("document.title"))
         self.assertEqual(page.complaints(), [])
@@ -531,7 +536,7 @@ class OneNode(BrowserTest):
         self.client.call("SET", "k", "v")
         page.run("window.confirm = () => false")
         for line in ("flushdb", "FLUSHALL ASYNC", "TRACE FLUSHDB", "CONSISTENCY ALL FLUSHALL",
-                     "consistency one trace flushdb", "MULTI", "FLUSHDB", "EXEC"):
+                     "consistency one trace flushdb", "function flush", "MULTI", "FLUSHDB", "EXEC"):
             self.assertEqual("cancelled" in self.enter(page, line), "FLUSH" in line.upper(), line)
         self.assertEqual(self.client.call("DBSIZE"), 1)
         page.run("window.confirm = (question) => question.includes('database 0')")

@@ -47,15 +47,18 @@ class StatusReports(ToolTest, FollowingTest):
         call(nodes[0], "MOVE", "b", 3)
         backup = self.raw_follower(nodes[1])
         backup.psync()
-        backup.send("REPLCONF", "ACK", 0, "backup-held", 0, "remote-lag", 42)
         counts = {"complete": True,
                   "databases": [{"number": 0, "keys": 1}, {"number": 3, "keys": 1}]}
         for node in nodes:
             wait_until(lambda node=node: json.loads(call(node, "STATUS", "KEYS")) == counts,
                        "the counts", PATIENCE_S)
-            wait_until(lambda node=node: [42] == [
-                each["remote_lag_s"] for each in json.loads(call(node, "STATUS"))["followers"]],
-                "the age", PATIENCE_S)
+        for word, awaits_upload in ("remote-wait", True), ("remote-lag", False):
+            backup.send("REPLCONF", "ACK", 0, "backup-held", 0, word, 42)
+            for node in nodes:
+                wait_until(lambda node=node, awaits=awaits_upload: [(42, awaits)] == [
+                    (each["remote_lag_s"], each["awaits_upload"])
+                    for each in json.loads(call(node, "STATUS"))["followers"]],
+                    "the age", PATIENCE_S)
 
     def test_a_name_is_optional_and_may_be_any_bytes(self):
         for words in (), ("name", b'a"\r\n\xff'), ("name", "n" * 1000):

@@ -127,6 +127,7 @@ void write_following_status(MonitoringParts& node, JsonWriter& out) {
     follower.is_online() ? out.number(follower_lag_bytes(node, follower)) : out.null();
     out.name("remote_lag_s");
     follower.remote_lag_s ? out.number(*follower.remote_lag_s) : out.null();
+    out.boolean("awaits_upload", follower.awaits_upload);
     out.end_object();
   }
   out.end_array();

@@ -74,9 +74,10 @@ void handle_replconf(NodeContext& context) {
     // These two have no reply.
     if (command::is(name, "ack")) {
       if (context.count() == i + 6 && command::is(context.argument(i + 2), "backup-held")) {
-        followers.note_backup_report(session,
-                                     {.holds_state = context.argument(i + 3) == "1",
-                                      .remote_lag_s = parse_uint64(context.argument(i + 5))});
+        followers.note_backup_report(
+            session, {.holds_state = context.argument(i + 3) == "1",
+                      .remote_lag_s = parse_uint64(context.argument(i + 5)),
+                      .awaits_upload = command::is(context.argument(i + 4), "remote-wait")});
       }
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
     }

@@ -29,20 +29,23 @@ function sourceCard({ address, state, lag_ms }) {
  * @param {Status} follower
  * @returns {Card}
  */
-function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s }) {
+function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s, awaits_upload }) {
   const isTool = address.endsWith(":0");
   const card = {
     name: (isTool ? "Backup" : "Standby") + (name ? ` ${visible(name)}` : ""),
     where: visible(isTool ? address.slice(0, -2) : address),
   };
+  if (state === "wait_bgsave") return { ...card, ...warn("waiting to sync") };
   if (state !== "online") return { ...card, ...warn("full sync") };
   const parts = [lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync"];
   const isSilent = silent_s > FOLLOWING_LATE_S;
   if (isSilent) parts.push(`silent for ${seconds(silent_s)}`);
   // The backup's last report is as old as its silence.
   const remote_s = Number.isFinite(remote_lag_s) ? remote_lag_s + silent_s : NaN;
-  if (remote_s >= 0) parts.push(`remote backup ${seconds(remote_s)} old`);
-  return { ...card, ...(isSilent || remote_s > REMOTE_LATE_S ? warn : good)(parts.join(", ")) };
+  if (awaits_upload) parts.push("no upload confirmed yet");
+  else if (remote_s >= 0) parts.push(`remote backup ${seconds(remote_s)} old`);
+  const isLate = isSilent || awaits_upload || remote_s > REMOTE_LATE_S;
+  return { ...card, ...(isLate ? warn : good)(parts.join(", ")) };
 }
 
 /**

@@ -167,11 +167,15 @@ async function continueTransaction(queued, words, name) {
 }
 
 /**
- * Throws if the command deletes whole databases and the visitor declines.
+ * Throws if the command deletes whole databases or all functions, and the visitor declines.
  * @param {Command} words
  */
 function confirmFlush(words) {
-  const name = upperCase(withoutPrefixes(words)[0]);
+  const [name, subcommand] = withoutPrefixes(words).slice(0, 2).map(upperCase);
+  if (name === "FUNCTION" && subcommand === "FLUSH") {
+    if (confirm("FUNCTION FLUSH deletes every function library. Continue?")) return;
+    throw new Error("FUNCTION FLUSH was cancelled.");
+  }
   if (name !== "FLUSHDB" && name !== "FLUSHALL") return;
   // A queued SELECT may change the database.
   const { database } = chosenConnection();

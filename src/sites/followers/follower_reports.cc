@@ -48,7 +48,7 @@ void FollowerReports::publish(std::vector<FollowerStatus> own) {
     report.text += encode_fields(follower.name);
   }
   for (const FollowerStatus& follower : sent_.followers) {
-    report.text += encode_fields(follower.remote_lag_s);
+    report.text += encode_fields(follower.remote_lag_s) + encode_fields(follower.awaits_upload);
   }
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number != cluster.number()) replication->notify(peer.number, report);
@@ -64,7 +64,7 @@ void FollowerReports::receive(std::string_view report) {
     if (!reader.get(follower.name)) break;
   }
   for (FollowerStatus& follower : followers) {
-    if (!reader.get(follower.remote_lag_s)) break;
+    if (!reader.get(follower.remote_lag_s) || !reader.get(follower.awaits_upload)) break;
   }
   received_[node] = {.followers = std::move(followers),
                      .time_ns = runtime_.env().clock.monotonic_ns()};

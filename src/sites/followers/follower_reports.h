@@ -31,6 +31,8 @@ struct FollowerStatus {
   std::string name = {};
   // The age of the newest state in a backup's remote, as of its last acknowledgement.
   std::optional<uint64_t> remote_lag_s = std::nullopt;
+  // The backup knows of no state in its remote. The lag is then the age of its oldest base.
+  bool awaits_upload = false;
 
   [[nodiscard]] bool is_online() const { return state == State::online; }
 
@@ -39,7 +41,7 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
-  // The names and then the remote lags follow at the end of a report, which older releases skip.
+  // The names and then the remotes' states follow at the end of a report, which older releases skip.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
                              &FollowerStatus::node>

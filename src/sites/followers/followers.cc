@@ -74,8 +74,10 @@ std::vector<FollowerStatus> Followers::own() const {
   for (const auto& [id, follower] : followers_) {
     if (follower.is_closing()) continue;
     statuses.push_back(follower.status());
-    if (const auto report = backup_reports_.find(id); report != backup_reports_.end())
+    if (const auto report = backup_reports_.find(id); report != backup_reports_.end()) {
       statuses.back().remote_lag_s = report->second.remote_lag_s;
+      statuses.back().awaits_upload = report->second.awaits_upload;
+    }
   }
   return statuses;
 }

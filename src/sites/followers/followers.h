@@ -50,6 +50,7 @@ class Followers {
   struct BackupReport {
     bool holds_state = false;  // the one before a gap
     std::optional<uint64_t> remote_lag_s = std::nullopt;
+    bool awaits_upload = false;
   };
 
   void note_backup_report(const Session& session, const BackupReport& report);

@@ -279,12 +279,12 @@ class BackupFollower {
     if (stream_ == nullptr || env_.edge.monotonic_us() < acknowledge_at_us_) return;
     if (!check_disk(journal_->sync()) || !check_uploads()) return;
     acknowledge_at_us_ = env_.edge.monotonic_us() + kUsPerSecond;
-    const int64_t current_ms =
-        uploads_.current_ms != 0 ? uploads_.current_ms : catalog_.bases.front().time_ms;
+    const bool awaits_upload = env_.uploads != nullptr && uploads_.current_ms == 0;
+    const int64_t current_ms = awaits_upload ? catalog_.bases.front().time_ms : uploads_.current_ms;
     const int64_t lag_s = std::max<int64_t>(env_.edge.wall_ms() - current_ms, 0) / kMsPerSecond;
     // The source raises the alerts. Redis and older releases ignore the words after the offset.
     stream_->send({"REPLCONF", "ACK", std::to_string(journal_->end()), "backup-held",
-                   report_held_states() ? "1" : "0", "remote-lag",
+                   report_held_states() ? "1" : "0", awaits_upload ? "remote-wait" : "remote-lag",
                    env_.uploads != nullptr ? std::to_string(lag_s) : "none"});
     stream_->flush();
   }

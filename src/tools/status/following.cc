@@ -28,8 +28,9 @@ void describe_followers(const resp::Value& info, StatusFindings& report) {
     std::string label = info_field(info, fmt::format("follower{}_name", i));
     if (!label.empty()) label += " at ";
     label += address.port == 0 ? address.host : format_host_port(address);  // a tool has no port
-    if (info_attribute(line, "state") != "online") {
-      report.details.push_back(fmt::format("follower {}: full sync", label));
+    if (const std::string state = info_attribute(line, "state"); state != "online") {
+      report.details.push_back(fmt::format(
+          "follower {}: {}", label, state == "wait_bgsave" ? "waiting to sync" : "full sync"));
       continue;
     }
     report.details.push_back(fmt::format("follower {}: {} behind", label,

@@ -49,9 +49,11 @@ bool take_verdict(const resp::Value& info, StatusFindings& report) {
 
 void describe_plan(const resp::Value& nodes, const resp::Value& plan, StatusFindings& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
+  // Without a majority, the map still names a primary that has died.
+  const std::string role = report.health == Health::unavailable ? "last known primary" : "primary";
   for (const resp::Value& node : nodes.items) {
     if (number("partitions") == 1 && field_of(node, "partitions-primary").integer == 1)
-      report.details.push_back("primary of all keys: " + field_of(node, "name").text);
+      report.details.push_back(role + " of all keys: " + field_of(node, "name").text);
   }
   const std::string split_detail = field_of(plan, "split-detail").text;
   if (field_of(plan, "split").text == "unsplit" && !split_detail.empty())
