@@ -41,7 +41,7 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
-  // The names and then the remotes' states follow at the end of a report, which older releases skip.
+  // The names and then the remotes' states end a report. Older releases skip both.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
                              &FollowerStatus::node>
