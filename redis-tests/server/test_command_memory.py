@@ -100,7 +100,8 @@ class CommandTable(Limited):
                 filled = None  # the last command may have removed its group or index
             for form in extreme_forms(arguments, functools.partial(usual, name)):
                 if filled != group or (client.call("MEMORY", "USAGE", "k") or 0) < size * 0.9:
-                    fill(client, group)
+                    # Elements of a full MiB take 1.25, and the last one would barely fit.
+                    fill(client, group, size=MIB - 100)
                     filled, size = group, client.call("MEMORY", "USAGE", "k")
                 for key in ("k", "new"):
                     words = (*name.split("|"), *(key if word == "k" else word for word in form))
