@@ -20,7 +20,6 @@ namespace errors = command::errors;
 
 using access::Denial;
 using access::User;
-using access::Verdict;
 
 namespace {
 
@@ -225,7 +224,7 @@ bool Rights::is_stranger(const Session& session) const {
 std::string Rights::refusal(const Caller& caller, Way way, const command::Command& command,
                             Arguments arguments) {
   if (caller.bound_by == nullptr) return {};
-  const Verdict verdict = caller.bound_by->check(command, arguments);
+  const access::Verdict verdict = caller.bound_by->check(command, arguments);
   if (verdict.is_allowed()) return {};
   exec_.dispatcher().reporter().report_effect(
       [this, denial = verdict.denial] { ++count_of(runtime_.stats(), denial); }, 0);
