@@ -35,9 +35,10 @@ class HangUps final : public TransactionScenario {
 
   void audit() override {
     Pipeline reads;
-    for (Visit& visit : visits_) {
-      for (size_t list = 0; list < visit.expected.size(); ++list) {
-        if (list % kKeys == 0) reads.add({"SELECT", kDatabases[list / kKeys]});
+    // Each SELECT waits for the reads before it, so the reads are grouped by database.
+    for (size_t list = 0; list < kDatabases.size() * kKeys; ++list) {
+      if (list % kKeys == 0) reads.add({"SELECT", kDatabases[list / kKeys]});
+      for (Visit& visit : visits_) {
         reads.add({"LRANGE", visit.keys[list % kKeys], "0", "-1"},
                   [this, &visit, list](const Reply& reply) { check(visit, list, reply.value); });
       }
