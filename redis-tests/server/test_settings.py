@@ -484,17 +484,12 @@ class Settings(unittest.TestCase):
                 self.assertEqual(client.read_to_end(), b"")
             self.assertEqual(server.process.wait(RUN_DEADLINE_S), 0)
 
-    def test_a_stop_that_failed_is_followed_by_one_that_works(self):
-        server = self.start("--save", "3600", "1")
-        with server.client() as client:
-            client.call("SET", "a", "1")
-        away = server.folder + ".away"
-        os.rename(server.folder, away)
+    def test_a_signal_works_again_after_an_aborted_stop(self):
+        server = self.start("--shutdown-drain-time", "600000")
         server.process.send_signal(signal.SIGTERM)
         with server.client() as client:
-            wait_until(lambda: b"rdb_last_bgsave_status:err" in client.call("INFO", "persistence"),
-                       "the last snapshot fails")
-        os.rename(away, server.folder)
+            wait_until(lambda: not client.ask("SHUTDOWN", "ABORT").is_error, "the stop is aborted")
+            client.call("CONFIG", "SET", "shutdown-drain-time", "0")
         server.process.send_signal(signal.SIGTERM)
         self.assertEqual(server.process.wait(RUN_DEADLINE_S), 0)
 

@@ -3,9 +3,11 @@
 import unittest
 
 from support.harness import start_quoris
-from support.process_memory import peak_bytes, reset_peak
+from support.process_memory import anonymous_bytes, peak_bytes, reset_peak
 
 MIB = 1 << 20
+# Resident during a SAVE. Before it there may be none, because a full node releases its code.
+CODE_BYTES = 9 * MIB
 HUGE = b"0123456789abcdefg" * (12 * MIB // 17)
 SHORT_FIELDS = [word for n in range(40_000) for word in (b"%0150d" % n, b"v" * 150)]
 WRITES = {
@@ -42,7 +44,7 @@ class SnapshotMemory(unittest.TestCase):
             client.pipeline([("SETRANGE", n, 100_000, "x") for n in range(1000)])
             client.call("MEMORY", "PURGE")
             reset_peak(server.pid)
-            before = peak_bytes(server.pid)
+            before = anonymous_bytes(server.pid) + CODE_BYTES
             client.call("SAVE")
             self.assertLess(peak_bytes(server.pid) - before, 10 * MIB)
         server.kill()
