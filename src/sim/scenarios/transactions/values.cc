@@ -75,7 +75,8 @@ class RemoteValuesScenario final : public ClientScenario {
     Words keys = {};
     std::vector<Words> setup = {};
     std::vector<Words> requests = {};
-    std::string expected = {};  // all replies, as flatten() writes them
+    std::vector<Words> later = {};  // sent after the replies, so that they join no batch
+    std::string expected = {};      // all replies, as flatten() writes them
     ActivePeriod period = {};
     uint64_t reruns_before = 0;
   };
@@ -137,12 +138,12 @@ class RemoteValuesScenario final : public ClientScenario {
 
   // The primary loses the item that the transaction sets.
   [[nodiscard]] static Round damage_round(const std::string& a, const std::string& b) {
-    return {
-        .kind = Kind::damage,
-        .keys = {a, b},
-        .setup = {{"RPUSH", a, "first", "second"}},
-        .requests = {{"MULTI"}, {"LSET", a, "1", "x"}, {"DEL", b}, {"EXEC"}, {"LINDEX", a, "1"}},
-        .expected = "OK OK 0 x "};
+    return {.kind = Kind::damage,
+            .keys = {a, b},
+            .setup = {{"RPUSH", a, "first", "second"}},
+            .requests = {{"MULTI"}, {"LSET", a, "1", "x"}, {"DEL", b}, {"EXEC"}},
+            .later = {{"LINDEX", a, "1"}},
+            .expected = "OK OK 0 x "};
   }
 
   [[nodiscard]] Round draw_round(SimRng& rng) {
@@ -164,11 +165,18 @@ class RemoteValuesScenario final : public ClientScenario {
         round->period.add(replies.front());
         round->reruns_before = count_reruns();
         if (round->kind == Kind::damage) shorten_at_primary(round->keys[0]);
-        const auto done = [this, &client, round](const Replies& results) {
-          client.allow_long_waits(false);
+        const auto finish = [this, &client, round](const Replies& results) {
           round->period.add(results.back());
           check(*round, results);
           end_round(client, *round);
+        };
+        const auto done = [this, &client, round, finish](const Replies& results) {
+          client.allow_long_waits(false);
+          if (round->later.empty()) return finish(results);
+          send(client, round->later, [finish, all = results](const Replies& more) mutable {
+            all.append_range(more);
+            finish(all);
+          });
         };
         client.allow_long_waits(round->kind == Kind::queue);  // no other round needs a pin
         // After a power cut only the client's timeout ends a connection.
