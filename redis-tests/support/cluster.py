@@ -379,8 +379,8 @@ class Cluster:
 
     def wait_settled(self, promised_s=JOIN_S):
         """Nothing moves, and no primary is about to change."""
-        if len(self.nodes) > 3:  # a fourth node may cause a split
-            promised_s += SPLIT_PAUSE_S
+        if len(self.nodes) > 3:  # a fourth node may cause a split, and as many moves as a leave
+            promised_s += SPLIT_PAUSE_S + LEAVE_S
         self.wait(lambda: all((node.ask("CLUSTER", "PLAN") or {}).get("state") == "settled"
                               for node in self.up), "nothing moves", promised_s)
 
