@@ -53,11 +53,14 @@ TEST_CASE("rules: one for copies that is taken out of whole nodes shows", "[sim]
 }
 
 TEST_CASE("rules: one for takeovers that is taken out of whole nodes shows", "[sim]") {
-  check_shows(GENERATE(Rule{"data: one copy decides a takeover", "registers", "crash_ahead", 1},
+  Rule rule = GENERATE(Rule{"data: one copy decides a takeover", "registers", "crash_ahead", 5},
                        Rule{"data: a lost end is not noticed", "registers", kPower, 1},
                        Rule{"data: a shortened copy counts in a takeover", "registers", kPower, 1},
                        Rule{"data: a majority is enough where none is whole", "replication",
-                            "crash_ahead,crash_in_takeover,power_cut", 1}));
+                            "crash_ahead,crash_in_takeover,power_cut", 1});
+  // With `always`, a power cut takes no acknowledged write from a log.
+  rule.more = {"--appendfsync", "everysec"};
+  check_shows(rule);
 }
 
 TEST_CASE("rules: one for numbered databases that is taken out of whole nodes shows", "[sim]") {

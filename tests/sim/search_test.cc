@@ -179,8 +179,10 @@ TEST_CASE("search: the replication invariants find bugs before clients see them"
       {"data: a write without effect is answered as a write", "none", "can vouch"},
       {"data: a lease never ends", "kill", "can vouch"},
   }));
-  const SimOptions options = options_of(
-      {"--shared", "--time", "10s", "--partitions", "4", "--faults", faults, "--plant", bug});
+  // With `always`, a power cut takes no acknowledged write from a log.
+  const SimOptions options =
+      options_of({"--shared", "--time", "10s", "--partitions", "4", "--faults", faults, "--plant",
+                  bug, "--appendfsync", faults == "power_cut" ? "everysec" : "always"});
   CHECK(seed_that_finds(options, {.checker = "replication", .words = words}, {.count = 10}));
 }
 
