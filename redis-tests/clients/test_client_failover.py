@@ -14,6 +14,7 @@ from support import node_packages
 from support.cluster import SHARDED, ClusterTest
 
 START_S = 30
+DEGRADED_S = 30
 FAILOVER_S = 10
 PAUSE_S = 0.2
 
@@ -91,8 +92,10 @@ class Libraries(ClusterTest):
     def test_the_master_is_degraded(self):
         self.start_writers()
         self.master.call("FAULT", "DELAY", 100)
+        members = self.others[0].members
+        self.nodes.wait(lambda: "slow" in [member["degraded"] for member in members().values()],
+                        "it is degraded", DEGRADED_S)
         self.wait_for_writes(self.others, FAILOVER_S)
-        self.assertIn("slow", [member["degraded"] for member in self.others[0].members().values()])
 
     def test_a_drill_moves_the_master_and_its_clients(self):
         self.start_writers(with_redis_py_4=True)

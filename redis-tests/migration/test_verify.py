@@ -182,13 +182,13 @@ class Restores(VerifyTest):
             return int(said.split()[-1]) // 1024
 
         with self.source.client() as client:
-            for _ in range(256):  # 64 MiB each
+            for _ in range(384):  # 96 MiB each
                 piece = os.urandom(2**18)
                 client.pipeline([("APPEND", "string", piece), ("RPUSH", "list", piece),
                                  ("XADD", "stream", "*", "field", piece)])
-            client.call("BF.RESERVE", "bloom", 0.01, 50_000_000)
+            client.call("BF.RESERVE", "bloom", 0.01, 80_000_000)
         dump, source = self.folder / "dump.rdb", url(self.source)
-        limit = peak_mb("status", source) + 60
+        limit = peak_mb("status", source) + 85
         for words in (("backup", "--from", source, self.backup), ("check", self.backup),
                       ("export", "--from", source, "--rdb", dump),
                       ("restore", self.backup, *self.to, "--no-verify"),
