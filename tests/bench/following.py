@@ -42,7 +42,7 @@ class Site:
 
 def cpu(stack, options):
     alone, source, standby = (Site(stack, options) for _ in range(3))
-    follow(standby.master, source.master)
+    follow(standby.master, source.master, "FORCE")
     path = stack.enter_context(pipelines_file(SETS))
 
     def measure(loaded, measured):
