@@ -1,6 +1,7 @@
 #include "routing/command_order.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/text.h"
 #include "cluster/topology/slot.h"
@@ -17,6 +18,13 @@ namespace {
 
 // A larger command stays with its primary, where transaction-size-limit doesn't apply.
 constexpr size_t kSequencedBytesMax = size_t{64} << 10;
+
+// These use a small part of a string that may be large, but the sequencer would fetch all of it.
+bool uses_part_of_string(const command::Command& command) {
+  constexpr std::array<std::string_view, 5> kNames = {"APPEND", "GETRANGE", "SETRANGE", "STRLEN",
+                                                      "SUBSTR"};
+  return std::ranges::contains(kNames, command.spec->name);
+}
 
 // Returns the row of a command that runs on the client's node.
 Work local_work(const command::Command& command) {
@@ -63,9 +71,9 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
     return Sequencing::never;
   }
   if (command.spec->name == "MOVE") return Sequencing::never;  // it writes the whole value
-  return group == command::CommandGroup::string || reads_only_metadata(command)
-             ? Sequencing::always
-             : Sequencing::if_replicated;
+  const bool fetches_little = group == command::CommandGroup::string ? !uses_part_of_string(command)
+                                                                     : reads_only_metadata(command);
+  return fetches_little ? Sequencing::always : Sequencing::if_replicated;
 }
 
 Work work_of(Session& session, const command::Command* command) {

@@ -133,7 +133,8 @@ bool ConnectionOrder::may_be_sequenced(const OrderedWork& work) const {
   const topology::Partition* const own = context_.entry(work.partition);
   const topology::Partition* const first = context_.entry(sequencer());
   return own != nullptr && first != nullptr &&
-         topology::contains(own->replicas, first->primary.node);
+         topology::contains(own->replicas, first->primary.node) &&
+         topology::contains(own->settled(), first->primary.node);
 }
 
 // Turns the requests between the last transaction and a new one into transactions, if all can be.

@@ -25,8 +25,11 @@ using member::TransactionFailure;
 constexpr unsigned kTimeoutDoublingsMax = 3;
 constexpr size_t kMutationBytesPerUs = 20;
 
-// A run starts no further request after this much output.
+// A run starts no further request after this much output, or after this share of
+// `replication-buffer-limit`. Its prepare records would otherwise overflow the replicas' queues at
+// each attempt.
 constexpr size_t kRunBytes = size_t{4} << 20;
+constexpr size_t kRunBufferShare = 4;
 
 // After this many runs a batch commits the requests that are ready instead of locking more. Its
 // time stops advancing, so that keys named after the time stay the same.
@@ -423,6 +426,8 @@ Batch::Run Batch::run(Workspace& workspace) {
   Run result;
   size_t kept_mutations = 0;
   size_t reply_bytes = 0;
+  const size_t bytes_max =
+      std::min(kRunBytes, context_.parts().waiting_bytes_max / kRunBufferShare);
   bool is_spent = false;
   for (Transaction& transaction : requests_) {
     const size_t known_keys = transaction.needs.keys.size();
@@ -441,7 +446,7 @@ Batch::Run Batch::run(Workspace& workspace) {
       ++result.kept;
       kept_mutations = outbox.open_batch().size();
     }
-    is_spent = runner.was_killed() || outbox.open_bytes() + reply_bytes > kRunBytes ||
+    is_spent = runner.was_killed() || outbox.open_bytes() + reply_bytes > bytes_max ||
                context_.now_us() > began_us + member::timing().batch_run_us;
     if (is_spent || QUORIS_FAULT_POINT("data: a batch is cut short")) break;
   }

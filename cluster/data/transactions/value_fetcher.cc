@@ -16,6 +16,32 @@ constexpr uint64_t kSmallValueDivisor = 64;  // a value up to this size is small
 constexpr uint64_t kSmallValuesDivisor = 2;  // the total of the small values of a batch
 constexpr uint64_t kPinnedValueDivisor = 4;  // fetching a larger value pins its partition
 
+// Returns true if the transaction must wait for replicas of its values above
+// `replication-buffer-limit`, whose copies might not fit into the memory of either node. It waits
+// for the sequencer's replicas that are catching up. A request in one slot was sequenced in the
+// belief that its collections are replicated here, so it also waits for a pin.
+//
+// A transaction waits only once, so that a replica that keeps lagging can't starve it.
+bool await_own_replicas(Context& context, LockSet& locks, Transaction& transaction) {
+  ReplicaWait& wait = transaction.replica_wait;
+  if (wait.since_us != 0) return false;
+  for (const uint64_t id : transaction.needs.lacking) {
+    const LockSet::Key& key = *locks.find(id);
+    if (key.bytes() <= context.parts().waiting_bytes_max) continue;
+    const bool is_replicated =
+        topology::contains(context.entry(key.partition)->settled(), context.self());
+    const bool is_misrouted = key.metadata->type != store::Type::string &&
+                              !transaction.is_splittable &&
+                              transaction.is_exempt_from_limit(context.key_layout());
+    if (!is_replicated && !is_misrouted) continue;
+    wait.partitions.emplace_back(key.partition, locks.find_share(key.partition)->partition_bytes);
+  }
+  if (wait.partitions.empty()) return false;
+  wait.since_us = context.now_us();
+  wait.retry_us = context.now_us() + member::timing().pin_retry_us;
+  return true;
+}
+
 }  // namespace
 
 StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
@@ -72,6 +98,7 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
   std::vector<uint64_t>& lacking = transaction.needs.lacking;
   std::ranges::sort(lacking);
   lacking.erase(std::unique(lacking.begin(), lacking.end()), lacking.end());
+  if (await_own_replicas(context_, locks_, transaction)) return false;
   uint64_t bytes = 0;
   uint64_t new_bytes = 0;
   for (const uint64_t id : lacking) {
