@@ -67,6 +67,8 @@ std::string TransactionRunner::empty_request() const {
   return RemoteRequestWriter(RemoteRequestKind::empty, ForwardedCaller("", "")).take();
 }
 
+uint64_t TransactionRunner::free_memory() const { return storage_.budget().available(); }
+
 std::string TransactionRunner::failure_reply(std::string_view content,
                                              member::TransactionFailure failure) const {
   const std::string_view error = error_of(failure);

@@ -31,6 +31,7 @@ class TransactionRunner final : public member::TransactionRunner {
 
   void find_footprint(std::string_view content, member::Footprint& footprint) override;
   [[nodiscard]] std::string empty_request() const override;
+  [[nodiscard]] uint64_t free_memory() const override;
 
   [[nodiscard]] member::Refusals on_locked(PartitionIndex partition,
                                            const member::Footprint& keys) override;

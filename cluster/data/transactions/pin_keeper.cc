@@ -100,7 +100,8 @@ void PinKeeper::tick() {
           fmt::format("Partition {} cannot be pinned (moved to the node that runs cross-slot "
                       "transactions): {}. Those transactions must copy its large values over the "
                       "network, so they are slower and fail if the values exceed "
-                      "transaction-size-limit. If they fail, correct the cause or raise that limit",
+                      "transaction-size-limit or a quarter of this node's free memory. If they "
+                      "fail, correct the cause or raise that limit",
                       raw(partition), refusal));
     }
     asked.refusal = std::move(refusal);

@@ -10,6 +10,7 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
+#include "cluster/data/transactions/value_fetcher.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -399,7 +400,7 @@ void Sequencer::abort() {
 
 void Sequencer::end_batch() {
   batch_.reset();
-  cache_.trim(context_.parts().transaction_bytes_max, context_.busy().working_us());
+  cache_.trim(fetch_limit(context_, cache_), context_.busy().working_us());
 }
 
 }  // namespace quoris::data

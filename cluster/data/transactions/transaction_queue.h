@@ -26,7 +26,8 @@ namespace quoris::data {
 struct ReplicaWait {
   std::vector<std::pair<PartitionIndex, uint64_t>> partitions;  // each with its size in bytes
   uint64_t since_us = 0;
-  uint64_t retry_us = 0;  // the earliest time of the next run
+  uint64_t retry_us = 0;       // the earliest time of the next run
+  bool is_for_memory = false;  // ValueFetcher::await_unaffordable() has set `since_us`
 };
 
 // A request at the sequencer: a command, a MULTI or a script.

@@ -11,38 +11,28 @@ namespace quoris::data {
 
 namespace {
 
-// Fractions of `transaction-size-limit`.
+// Fractions of `transaction-size-limit`; the second is one of fetch_limit().
 constexpr uint64_t kSmallValueDivisor = 64;  // a value up to this size is small
 constexpr uint64_t kSmallValuesDivisor = 2;  // the total of the small values of a batch
 constexpr uint64_t kPinnedValueDivisor = 4;  // fetching a larger value pins its partition
 
-// Returns true if the transaction must wait for replicas of its values above
-// `replication-buffer-limit`, whose copies might not fit into the memory of either node. It waits
-// for the sequencer's replicas that are catching up. A request in one slot was sequenced in the
-// belief that its collections are replicated here, so it also waits for a pin.
-//
-// A transaction waits only once, so that a replica that keeps lagging can't starve it.
-bool await_own_replicas(Context& context, LockSet& locks, Transaction& transaction) {
-  ReplicaWait& wait = transaction.replica_wait;
-  if (wait.since_us != 0) return false;
-  for (const uint64_t id : transaction.needs.lacking) {
-    const LockSet::Key& key = *locks.find(id);
-    if (key.bytes() <= context.parts().waiting_bytes_max) continue;
-    const bool is_replicated =
-        topology::contains(context.entry(key.partition)->settled(), context.self());
-    const bool is_misrouted = key.metadata->type != store::Type::string &&
-                              !transaction.is_splittable &&
-                              transaction.is_exempt_from_limit(context.key_layout());
-    if (!is_replicated && !is_misrouted) continue;
-    wait.partitions.emplace_back(key.partition, locks.find_share(key.partition)->partition_bytes);
-  }
-  if (wait.partitions.empty()) return false;
-  wait.since_us = context.now_us();
-  wait.retry_us = context.now_us() + member::timing().pin_retry_us;
-  return true;
+// Fractions of the sequencer's free memory. A fetch makes three copies at either end, and the
+// primary also stores the value. A node whose replicas are catching up may be far emptier than it.
+constexpr uint64_t kFetchedDivisor = 4;
+constexpr uint64_t kCatchingUpDivisor = 32;
+
+// The minimum lets a full node fetch small queues, so that consumers can drain them.
+uint64_t affordable_bytes(const Context& context, const ValueCache& cache, uint64_t divisor) {
+  return std::max<uint64_t>((context.transactions().free_memory() + cache.memory()) / divisor,
+                            context.parts().waiting_bytes_max);
 }
 
 }  // namespace
+
+uint64_t fetch_limit(const Context& context, const ValueCache& cache) {
+  return std::min<uint64_t>(context.parts().transaction_bytes_max,
+                            affordable_bytes(context, cache, kFetchedDivisor));
+}
 
 StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
   const PartitionIndex partition = share.partition;
@@ -62,7 +52,7 @@ StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
   step.fetches.reserve(step.keys.size());
   for (const LockSet::Key* const key : share.requested) step.fetches.push_back(key->asked);
   if (!QUORIS_FAULT_POINT("data: no value is fetched before it is read")) {
-    const uint64_t budget = limit() / kSmallValuesDivisor;
+    const uint64_t budget = bytes_max_ / kSmallValuesDivisor;
     step.small_value_bytes = limit() / kSmallValueDivisor;
     step.small_total_bytes = (budget - std::min(budget, received_bytes_)) / locks_.shares().size();
   }
@@ -98,7 +88,7 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
   std::vector<uint64_t>& lacking = transaction.needs.lacking;
   std::ranges::sort(lacking);
   lacking.erase(std::unique(lacking.begin(), lacking.end()), lacking.end());
-  if (await_own_replicas(context_, locks_, transaction)) return false;
+  if (await_unaffordable(transaction)) return false;
   uint64_t bytes = 0;
   uint64_t new_bytes = 0;
   for (const uint64_t id : lacking) {
@@ -106,11 +96,11 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
     bytes += key.bytes();
     if (key.wanted != ValueFetch::always) new_bytes += key.bytes();
   }
-  if (bytes > limit() && !transaction.is_exempt_from_limit(context_.key_layout())) {
+  if (bytes > bytes_max_ && !transaction.is_exempt_from_limit(context_.key_layout())) {
     await_replicas(transaction, bytes);
     return false;
   }
-  if (new_bytes > 0 && planned_bytes_ + new_bytes > limit() &&
+  if (new_bytes > 0 && planned_bytes_ + new_bytes > bytes_max_ &&
       !(transaction.runs_alone && transaction.is_exempt_from_limit(context_.key_layout()))) {
     transaction.runs_alone = true;
     return false;
@@ -124,6 +114,28 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
   return true;
 }
 
+// This also covers requests that are exempt from `transaction-size-limit`. A transaction waits only
+// once, so that a replica that keeps lagging can't starve it.
+bool ValueFetcher::await_unaffordable(Transaction& transaction) {
+  ReplicaWait& wait = transaction.replica_wait;
+  if (wait.since_us != 0) return false;
+  for (const uint64_t id : transaction.needs.lacking) {
+    const LockSet::Key& key = *locks_.find(id);
+    const bool is_catching_up =
+        topology::contains(context_.entry(key.partition)->settled(), context_.self());
+    const uint64_t divisor = is_catching_up ? kCatchingUpDivisor : kFetchedDivisor;
+    if (key.bytes() <= affordable_bytes(context_, cache_, divisor)) continue;
+    // The reply to a read of a whole string needs as much memory as its fetch.
+    if (!is_catching_up && key.metadata->type == store::Type::string) continue;
+    wait.partitions.emplace_back(key.partition, locks_.find_share(key.partition)->partition_bytes);
+  }
+  if (wait.partitions.empty()) return false;
+  wait.since_us = context_.now_us();
+  wait.retry_us = context_.now_us() + member::timing().pin_retry_us;
+  wait.is_for_memory = true;
+  return true;
+}
+
 // Chooses the fewest partitions without which the transaction's values fit the limit.
 void ValueFetcher::await_replicas(Transaction& transaction, uint64_t bytes) {
   std::map<PartitionIndex, uint64_t> lacking;
@@ -132,7 +144,7 @@ void ValueFetcher::await_replicas(Transaction& transaction, uint64_t bytes) {
     lacking[key.partition] += key.bytes();
   }
   ReplicaWait& wait = transaction.replica_wait;
-  while (bytes > limit() && wait.partitions.size() < PinKeeper::kPinsMax) {
+  while (bytes > bytes_max_ && wait.partitions.size() < PinKeeper::kPinsMax) {
     const auto largest =
         std::ranges::max_element(lacking, {}, [](const auto& one) { return one.second; });
     wait.partitions.emplace_back(largest->first,
@@ -140,13 +152,15 @@ void ValueFetcher::await_replicas(Transaction& transaction, uint64_t bytes) {
     bytes -= largest->second;
     lacking.erase(largest);
   }
-  if (bytes > limit()) {
+  if (bytes > bytes_max_) {
     wait.partitions.clear();
     transaction.failure = member::TransactionFailure::too_large;
     return;
   }
   QUORIS_REACHED("data: a transaction waits for a local replica");
-  if (wait.since_us == 0) wait.since_us = context_.now_us();
+  if (std::exchange(wait.is_for_memory, false) || wait.since_us == 0) {
+    wait.since_us = context_.now_us();
+  }
   wait.retry_us = context_.now_us() + member::timing().pin_retry_us;
 }
 

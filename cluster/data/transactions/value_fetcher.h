@@ -1,8 +1,8 @@
 // ValueFetcher: decides which values a batch fetches from other nodes.
 //
 // Small values that a request may read come with their locks. Any other value is fetched only after
-// a run has tried to read it, when its size is known. A request whose values exceed
-// `transaction-size-limit` leaves the batch, and waits for local replicas (pin_keeper.h).
+// a run has tried to read it, when its size is known. A request whose values exceed fetch_limit()
+// leaves the batch, and waits for local replicas (pin_keeper.h).
 // docs/internals/transactions.md, "Values".
 #pragma once
 
@@ -12,6 +12,9 @@
 #include "cluster/data/transactions/value_cache.h"
 
 namespace quoris::data {
+
+// Returns the most bytes of values that a batch may fetch, and that the cache may keep.
+[[nodiscard]] uint64_t fetch_limit(const Context& context, const ValueCache& cache);
 
 class ValueFetcher {
  public:
@@ -34,6 +37,8 @@ class ValueFetcher {
  private:
   // Returns false if the values do not fit into this batch.
   [[nodiscard]] bool fetch_for(Transaction& transaction);
+  // Returns true if the transaction must wait for replicas of values that are too large to copy.
+  [[nodiscard]] bool await_unaffordable(Transaction& transaction);
   void await_replicas(Transaction& transaction, uint64_t bytes);
 
   [[nodiscard]] uint64_t limit() const { return context_.parts().transaction_bytes_max; }
@@ -42,6 +47,7 @@ class ValueFetcher {
   LockSet& locks_;
   ValueCache& cache_;
   PinKeeper& pins_;
+  const uint64_t bytes_max_ = fetch_limit(context_, cache_);
   uint64_t received_bytes_ = 0;
   uint64_t planned_bytes_ = 0;  // of all values with ValueFetch::always
   uint64_t requested_bytes_ = 0;

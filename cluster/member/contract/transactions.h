@@ -94,6 +94,8 @@ class TransactionRunner {
   virtual void find_footprint(std::string_view content, Footprint& footprint) = 0;
   // Returns a request that reads no key.
   [[nodiscard]] virtual std::string empty_request() const = 0;
+  // Returns the memory that this node can still allocate.
+  [[nodiscard]] virtual uint64_t free_memory() const = 0;
 
   // --- at the primary of a locked partition ------------------------------------------------------
   // Called after keys were locked. Updates their access clocks, and may evict other keys.

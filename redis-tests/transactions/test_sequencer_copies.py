@@ -1,4 +1,4 @@
-"""A pipeline across slots runs on the sequencer, but copies no large value to it."""
+"""Work across slots runs on the sequencer, but copies no more to it than memory allows."""
 
 import itertools
 
@@ -31,7 +31,7 @@ class Copies(ClusterTest):
         self.assertLess(borrowed_bytes(cluster), MIB)
 
     def test_a_returning_sequencer_waits_for_its_own_replica(self):
-        cluster = self.cluster(3, *SHAPE)
+        cluster = self.cluster(3, *SHAPE, "--memory-limit", "256mb")
         sequencer = cluster.sequencer()
         entrance = cluster.others(sequencer)[0]
         sequencer.kill()
@@ -51,6 +51,30 @@ class Copies(ClusterTest):
 
         cluster.wait(is_in_sync, "it has all replicas", 3 * LEAVE_S, 0)
         self.assertLess(borrowed_bytes(cluster), 8 * MIB)
+
+    def test_a_value_whose_copies_would_not_fit_is_pinned(self):
+        cluster = self.cluster(3, "--partitions", "64", "--replication-factor", "1",
+                               "--memory-limit", "128mb")
+        sequencer = cluster.sequencer()
+        key = next(key for key in itertools.count() if cluster.primary_of(key) is not sequencer)
+        client = self.enterContext(sequencer.client())
+        for _ in range(400):
+            client.call("RPUSH", key, *[bytes(1000)] * 100)
+        client.socket.settimeout(60)
+        replies = client.pipeline([("MULTI",), ("MSET", "a", 1, "b", 2), ("LLEN", key), ("EXEC",)])
+        self.assertEqual(replies[-1].plain(), [b"OK", 40_000])
+        self.assertLess(borrowed_bytes(cluster), MIB)
+
+    def test_a_value_that_fits_is_fetched_if_its_partition_cannot_move(self):
+        cluster = self.cluster(3, *SHAPE, "--replication-factor", "1")
+        sequencer = cluster.sequencer()
+        key = next(key for key in itertools.count() if cluster.primary_of(key) is not sequencer)
+        sequencer.call("CLUSTER", "REBALANCE", "PAUSE")
+        sequencer.call("HSET", key, "large", bytes(2 * MIB), "next", "")
+        sequencer.call("SET", "", "found")
+        script = "return redis.call('GET', redis.call('HGET', KEYS[1], 'next'))"
+        for _ in range(2):  # the second call goes directly to the sequencer
+            self.assertEqual(sequencer.call("EVAL", script, 1, key), b"found")
 
     def test_batches_fit_into_the_replication_buffer(self):
         cluster = self.cluster(3, *SHAPE)
