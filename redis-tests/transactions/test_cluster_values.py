@@ -213,8 +213,8 @@ class PlainCommands(FiveNodes):
         before = self.counter("requests")
         self.assertEqual(len(self.client.pipeline([around, move, around])[1].value), 2 * MIB)
         self.fill_memory()
-        replies = self.client.pipeline([around, ("STRLEN", text), around])
-        self.assertEqual(replies[1].plain(), 2 * MIB)
+        replies = self.client.pipeline([around, ("GET", text), around])
+        self.assertEqual(len(replies[1].value), 2 * MIB)
         self.assertEqual(self.counter("requests") - before, 6)
 
 
