@@ -13,7 +13,7 @@ x-environment: &environment
   REDISCLI_AUTH: ${QUORIS_PASSWORD:?set it in the file .env}
 
 x-node: &node
-  image: quoris:0.7.0
+  image: quoris:0.8.0
   restart: unless-stopped
   # A stopping node hands over its partitions, and then syncs its data.
   stop_grace_period: 5m

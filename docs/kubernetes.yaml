@@ -231,7 +231,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.7.0
+          image: quoris:0.8.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -323,7 +323,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quoris:0.7.0
+              image: quoris:0.8.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

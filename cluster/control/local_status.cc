@@ -1,7 +1,5 @@
 #include "cluster/control/local_status.h"
 
-#include "cluster/topology/features.h"
-
 namespace quoris::control {
 
 using membership::Notes;
@@ -29,10 +27,7 @@ void LocalStatus::publish(membership::Gossip& gossip, bool is_disk_failing) {
   if (map.shares_data()) {
     notes.flags |= loading_flags();
     notes.set_behind(count_of(published_.behind));
-    membership::Redundancy redundancy = published_.redundancy;
-    redundancy.is_interrupted =
-        redundancy.is_interrupted && supports(map, topology::Feature::reported_interruptions);
-    notes.set_redundancy(redundancy);
+    notes.set_redundancy(published_.redundancy);
   }
   gossip.set_notes(notes);
 }

@@ -8,7 +8,6 @@
 #include "base/planted.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -235,12 +234,6 @@ void Partition::state_fsync() {
   Peers::Peer& peer = context_.peers().at(node);
   if (peer.told_fsynced == is_fsynced) [[likely]]
     return;
-  // The map's release is that of the peer's current process only if their boots agree.
-  const topology::Member* const member = context_.map().find(node);
-  if (is_fsynced && (member == nullptr || member->boot != peer.boot ||
-                     !topology::supports(*member, topology::Feature::held_acknowledgements))) {
-    return;
-  }
   peer.told_fsynced = is_fsynced;
   context_.peers().send(node, FsyncNotice{.is_fsynced = is_fsynced});
 }
@@ -441,7 +434,7 @@ template <>
 void Partition::on(NodeNumber from, ReadCheck& message) {
   if (leadership_ != nullptr || from != entry_.primary.node) return;
   ReadVote vote = vote_on(context_, message, replica_.is_at(message.count));
-  const std::optional<NodeNumber> source = unverified_source(context_, replica_);
+  const std::optional<NodeNumber> source = replica_.copied_from();
   if (!source) return context_.peers().send(from, vote);
   context_.peers().send(from, ReadVoteOfCopy{std::move(vote), *source});
 }

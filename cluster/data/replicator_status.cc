@@ -3,7 +3,6 @@
 #include <map>
 
 #include "cluster/data/replicator.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 

@@ -9,6 +9,7 @@
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/gossiped_load.h"
 #include "cluster/member/switchboard.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/split_changes.h"
 
 namespace quoris::member {

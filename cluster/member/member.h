@@ -32,7 +32,6 @@
 #include "cluster/member/move_reports.h"
 #include "cluster/member/status.h"
 #include "cluster/topology/cluster_map.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/index_state.h"
 #include "cluster/topology/room_report.h"
 
@@ -49,6 +48,10 @@ namespace quoris::control {
 class Control;
 struct Options;
 }  // namespace quoris::control
+
+namespace quoris::topology {
+enum class Feature : uint8_t;
+}  // namespace quoris::topology
 
 namespace quoris::member {
 

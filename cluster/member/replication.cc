@@ -25,6 +25,7 @@
 #include "cluster/member/primary_transfers.h"
 #include "cluster/member/replica_recovery.h"
 #include "cluster/member/routes.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split.h"

@@ -41,7 +41,6 @@
 #include "cluster/member/requests.h"
 #include "cluster/member/standalone_keys.h"
 #include "cluster/member/status.h"
-#include "cluster/topology/features.h"
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "store/partition_layout.h"
@@ -53,6 +52,10 @@ class Network;
 class Replicator;
 struct Frame;
 }  // namespace quoris::data
+
+namespace quoris::topology {
+enum class Feature : uint8_t;
+}  // namespace quoris::topology
 
 namespace quoris::member {
 

@@ -11,25 +11,10 @@ namespace quoris::topology {
 namespace {
 
 constexpr auto kGates = std::to_array<FeatureGate>({
-    {.feature = Feature::verified_refills, .since = "0.7.0"},
-    {.feature = Feature::held_acknowledgements, .since = "0.7.0"},
-    {.feature = Feature::independent_reads, .since = "0.7.0"},
-    {.feature = Feature::long_epoch_history, .since = "0.7.0"},
-    {.feature = Feature::reported_interruptions, .since = "0.7.0"},
-    {.feature = Feature::copy_mutations, .since = "0.7.0"},
-    {.feature = Feature::staggered_snapshots, .since = "0.7.0"},
     {.feature = Feature::stored_number_reuse, .since = "0.4.0", .reads_stored_data = true},
     {.feature = Feature::stored_surplus_marks, .since = "0.5.0", .reads_stored_data = true},
     {.feature = Feature::stored_key_groups, .since = "0.6.0", .reads_stored_data = true},
-    {.feature = Feature::split_on_request, .since = "0.7.0"},
-    {.feature = Feature::durable_default, .since = "0.7.0"},
-    {.feature = Feature::strict_by_default, .since = "0.7.0"},
-    {.feature = Feature::wait_leases, .since = "0.7.0"},
-    {.feature = Feature::locked_exports, .since = "0.7.0"},
-    {.feature = Feature::export_dialects, .since = "0.7.0"},
-    {.feature = Feature::adopted_users, .since = "0.7.0"},
-    {.feature = Feature::journalled_messages, .since = "0.7.0"},
-    {.feature = Feature::kill_by_user, .since = "0.7.0"},
+    {.feature = Feature::stored_adopted_users, .since = "0.7.0", .reads_stored_data = true},
 });
 
 constexpr bool is_obsolete(const FeatureGate& gate) { return gate.is_obsolete_in(kThisRelease); }

@@ -17,28 +17,14 @@ struct Member;
 
 // Each has its row in kGates of features.cc. Not persisted and not sent.
 enum class Feature : uint8_t {
-  verified_refills,        // the messages ScrubPass and ReadVoteOfCopy
-  independent_reads,       // a primary knows the message IndependentRead
-  long_epoch_history,      // a ReplicaState may list more than its recent epochs
-  reported_interruptions,  // gossip's notes have the flag kInterrupted
-  held_acknowledgements,   // the message FsyncNotice, and a primary reports its acknowledgements
-  copy_mutations,          // the mutation copy_key
-  staggered_snapshots,     // the notification `snapshot`
   // Readers of stored data. These decide whether a map change is refused, and the changes in a
   // stored Raft log must replay with the result that they had, whichever releases ran then.
   stored_number_reuse,   // a new member may get the number of a former one
   stored_surplus_marks,  // a member that is marked as surplus causes no automatic split
   stored_key_groups,     // a cluster with key groups may split
+  // Reads a stored map: whether the release that last ran on a directory applied edited users.
+  stored_adopted_users,
   // Gates for rolling upgrades.
-  split_on_request,     // a map without `auto-split` means `no`
-  durable_default,      // a member defaults to `appendfsync always`, and reports a weaker policy
-  strict_by_default,    // `strict-order auto` takes effect, and primaries serve runs of reads
-  wait_leases,          // a primary keeps wait registrations while their node checks them
-  locked_exports,       // the sequencer begins the snapshots of an export
-  export_dialects,      // a primary writes a snapshot in the dialect that the request names
-  kill_by_user,         // a member closes a user's connections for another member
-  adopted_users,        // the leader applies the members' edited users
-  journalled_messages,  // the journal's owner takes the messages of other nodes
 };
 
 // The version of project() in CMakeLists.txt.

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/key_groups.h"
 #include "cluster/topology/operator_settings.h"
@@ -42,12 +41,6 @@ std::optional<PlacementSetting> placement_setting_of(const SettingRow& row, Node
 // The map stores rebalance-rate under its first name.
 std::string_view name_in_map(const SettingRow& row) {
   return row.name == "rebalance-rate" ? topology::kMoveRateSetting : row.name;
-}
-
-// Returns true if the map lacks the setting, and a member's release has another default for it.
-bool has_older_default(const ClusterMap& map, const SettingRow& row) {
-  return row.name == topology::kAutoSplitSetting && !map.has(row.name) &&
-         !supports(map, topology::Feature::split_on_request);
 }
 
 std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
@@ -138,10 +131,7 @@ bool set_in_map(ContextOf<NodeView> context, std::span<const Settings::Change> c
   size_t count = 0;
   for (const Settings::Change& change : changes) {
     const SettingRow* row = find_setting(change.name);
-    if (row != nullptr && change.value == format_setting(*row, node.runtime.values()) &&
-        !(changes.size() == 1 && has_older_default(cluster->map(), *row))) {
-      continue;
-    }
+    if (row != nullptr && change.value == format_setting(*row, node.runtime.values())) continue;
     ++count;
     if (row != nullptr && row->has(in_map)) shared = &change;
   }

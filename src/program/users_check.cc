@@ -44,7 +44,7 @@ Status check_users(Disk& disk, server::Settings& settings) {
     map = control::readable_map(disk, values.data_dir, file->number, raft::ShortLog::accepted);
     // A cluster may have its users in the configuration of only some members.
     if (!map || (values.users.empty() && declares_users_elsewhere(*map, file->number))) return ok();
-    is_upgrade = !topology::supports(*map->find(file->number), topology::Feature::adopted_users);
+    is_upgrade = !supports(*map->find(file->number), topology::Feature::stored_adopted_users);
   }
   const auto changes = server::users_changed_by_start(disk, values, map ? &*map : nullptr);
   if (!changes) return changes.error();

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
 #include "routing/client_address.h"
@@ -149,7 +148,6 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       session.order == StrictOrder::yes ||
       (session.order == StrictOrder::automatic && has_transactions(session) &&
        levels.write >= Level::quorum && (!is_read || levels.read >= Level::quorum) &&
-       replication_.supports(topology::Feature::strict_by_default) &&
        !QUORIS_PLANTED("order: the default is relaxed"));
 }
 
@@ -327,8 +325,7 @@ bool Router::may_begin_read_run(const Choice& choice, const Call& call) {
          runtime_.values().atomic_multi_key_commands != AtomicCommands::yes && !is_tracking &&
          !session.is_dismissed && !session.policy.has_fixed_routes &&
          !storage_.outbox().is_open() && !shared_.tracer().is_between() &&
-         !exec_.rights().rates().holds_for(session) && replication_.requests().may_batch_reads() &&
-         replication_.supports(topology::Feature::strict_by_default);
+         !exec_.rights().rates().holds_for(session) && replication_.requests().may_batch_reads();
 }
 
 bool Router::run_search(Route route, const Call& call) {

@@ -10,7 +10,6 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "routing/merging.h"
 #include "routing/node_queries.h"
 #include "routing/remote_request.h"
@@ -89,8 +88,6 @@ class ReplicaWaitPlan final : public Plan {
     note_scope(context);
     known_.replicas = replicas_at(Level::quorum, context.map, wait_);
     if (leads_only_partition() || wait_.is_met_by(known_)) return go_beyond_quorum(context, {});
-    if (!runtime_->replication()->supports(topology::Feature::held_acknowledgements))
-      return probe(context);
     asks_primaries_ = true;
     return probe_each(
         probed_, Level::strong,

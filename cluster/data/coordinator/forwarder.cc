@@ -12,7 +12,6 @@
 #include "cluster/data/slow_moves.h"
 #include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -70,12 +69,8 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   if (!QUORIS_PLANTED("spools: requests carry no clock")) context_.pass_clock(to);
   if (!request.attachments.empty()) return send_with_attachments(to, request);
   if (request.retry) {
-    const topology::Member* const primary =
-        request.retry->is_independent ? context_.map().find(to) : nullptr;
-    const uint64_t ordinal =
-        primary != nullptr && topology::supports(*primary, topology::Feature::independent_reads)
-            ? ordinal_of<IndependentRead>()
-            : ordinal_of<RetryableRequest>();
+    const uint64_t ordinal = request.retry->is_independent ? ordinal_of<IndependentRead>()
+                                                           : ordinal_of<RetryableRequest>();
     context_.peers().send(to, EncodedItem(ordinal, request, request.retry));
   } else if (!request.batched.empty()) {
     context_.peers().send(to, EncodedItem(ordinal_of<BatchedRead>(), request, request.batched));

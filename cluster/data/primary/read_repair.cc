@@ -9,7 +9,6 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -68,12 +67,6 @@ void ReadVerdict::apply_to(Answer& answer) {
 }
 
 // --- at a replica -------------------------------------------------------------------------------
-
-std::optional<NodeNumber> unverified_source(const Context& context, const Replica& replica) {
-  const bool is_unverified = replica.copied_from() &&
-                             topology::supports(context.map(), topology::Feature::verified_refills);
-  return is_unverified ? replica.copied_from() : std::nullopt;
-}
 
 ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable) {
   ReadVote vote{.where = check.where, .id = check.id, .hashes = {}, .reply = {}};
@@ -163,7 +156,7 @@ std::shared_ptr<ReadVerdict> ReadRepair::begin(ReadCheck message, size_t request
   open.is_one_command = !message.content.empty();
   open.keys = std::move(message.keys);
   open.votes[context_.self()].hashes = std::move(message.hashes);
-  if (const auto source = unverified_source(context_, replica_)) {
+  if (const auto source = replica_.copied_from()) {
     open.sources[context_.self()] = *source;
   }
   open.awaited = std::move(voters);

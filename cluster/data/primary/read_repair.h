@@ -114,10 +114,6 @@ class ReadRepair {
   std::string tied_key_;  // the latest one, as the log shows it
 };
 
-// Returns the replica's copied_from(), or nothing while a member's release can't verify copies.
-[[nodiscard]] std::optional<NodeNumber> unverified_source(const Context& context,
-                                                          const Replica& replica);
-
 // Returns a replica's vote in a read repair. `is_comparable` says whether the replica is in sync
 // and at the same position as the primary was.
 [[nodiscard]] ReadVote vote_on(Context& context, const ReadCheck& check, bool is_comparable);

@@ -7,7 +7,6 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/data/replica/replica.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -102,7 +101,6 @@ void Replica::request_verification(NodeNumber primary) {
   const uint64_t now_us = context_.now_us();
   if (now_us < request_verification_us_) return;
   request_verification_us_ = now_us + kScrubRequestRetryUs;
-  if (!topology::supports(context_.map(), topology::Feature::verified_refills)) return;
   context_.peers().send(primary, ScrubPass{.where = where(), .step = ScrubPass::Step::requested});
 }
 

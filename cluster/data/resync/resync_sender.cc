@@ -9,7 +9,6 @@
 #include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "store/flush_cause.h"
 
 namespace quoris::data {
@@ -260,13 +259,8 @@ void ResyncSender::send_end(NodeNumber to, uint64_t request, bool is_empty) {
     peers.send(
         to, ResyncResults{.where = where(), .request = request, .snapshot = std::move(*snapshot)});
   }
-  const topology::Member* const receiver = context_.map().find(to);
-  const bool takes_all =
-      receiver != nullptr && topology::supports(*receiver, topology::Feature::long_epoch_history);
-  peers.send(to, InSync{.where = where(),
-                        .request = request,
-                        .state = takes_all ? state_ : state_.abridged(),
-                        .is_empty = is_empty});
+  peers.send(to,
+             InSync{.where = where(), .request = request, .state = state_, .is_empty = is_empty});
 }
 
 size_t ResyncSender::work() {

@@ -2,7 +2,6 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -15,10 +14,7 @@ constexpr uint64_t kVerificationAfterTieUs = 10'000'000;
 
 }  // namespace
 
-bool Verification::is_needed() const {
-  return (is_requested_ || replica_.copied_from()) &&
-         topology::supports(context_.map(), topology::Feature::verified_refills);
-}
+bool Verification::is_needed() const { return is_requested_ || replica_.copied_from(); }
 
 bool Verification::is_due() const {
   if (!is_needed() || progress_.in_sync_replicas().size() < others().size()) return false;

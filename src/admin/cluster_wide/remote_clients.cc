@@ -9,7 +9,6 @@
 #include "admin/modules.h"
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "routing/shared_data.h"
 #include "sentinel/sentinel.h"
 #include "server/exec/node_context.h"
@@ -98,26 +97,19 @@ void ask_owners(NodeContext& context, const std::string& query,
 void kill_user_everywhere(NodeContext& context, const ClientFilter& filter) {
   Modules& node = context.node();
   const member::Member& cluster = *node.runtime.cluster();
-  std::vector<NodeNumber> others = missing_members(node, std::array{cluster.number()});
-  std::vector<NodeNumber> older = others;
-  std::erase_if(older, [&cluster](NodeNumber number) {
-    return topology::supports(*cluster.map().find(number), topology::Feature::kill_by_user);
-  });
+  const std::vector<NodeNumber> others = missing_members(node, std::array{cluster.number()});
   const auto words = context.arguments().subspan(2);
   const std::string query = encode_fields(KillQuery{.filter = {words.begin(), words.end()}});
   const uint64_t killed = filter.kill(node, &context.session());
   // A caller that has killed itself is closed as soon as this command returns.
-  if (!others.empty() && older.empty() && may_await_members(context) &&
-      !context.session().is_leaving()) {
+  if (!others.empty() && may_await_members(context) && !context.session().is_leaving()) {
     return ask_owners(context, query, others, killed);
   }
   if (!others.empty()) {
     node.shared_data->node_queries().ask(member::Notification::Kind::client_action, query, others,
                                          [](const std::vector<std::string>& /*answers*/) {});
   }
-  if (older.empty()) return context.reply().integer(static_cast<int64_t>(killed));
-  context.reply().error("ERR repeat the command at the nodes of an older release: " +
-                        member_names(node, older));
+  context.reply().integer(static_cast<int64_t>(killed));
 }
 
 }  // namespace

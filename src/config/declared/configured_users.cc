@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "config/declared/declaration.h"
 #include "config/map_users.h"
 
@@ -96,7 +95,6 @@ std::vector<topology::Setting> first_configured_users(std::span<const std::strin
 
 std::vector<topology::SetSetting> record_loaded_users(const ClusterMap& map,
                                                       std::span<const std::string> lines) {
-  if (!topology::supports(map, topology::Feature::adopted_users)) return {};
   const access::ConfiguredUsers users = access::configured_users_of(lines);
   const std::string declarers = user_declarers(map, map.get(kUserDeclarersSetting).value_or(""));
   return {set_key(kUserDeclarersSetting, declarers), set_key(kConfiguredUsersSetting, users.names),
@@ -106,7 +104,6 @@ std::vector<topology::SetSetting> record_loaded_users(const ClusterMap& map,
 std::optional<topology::MapChange> record_saved_users(const ClusterMap& map,
                                                       std::span<const std::string> own_users,
                                                       std::span<const std::string> saved) {
-  if (!topology::supports(map, topology::Feature::adopted_users)) return std::nullopt;
   // Other members may still have the earlier lines, so those stay unless there is no room.
   const std::string earlier = last_configured(map, own_users).lines;
   const std::string added = access::configured_users_of(saved).lines;
@@ -136,7 +133,6 @@ access::UserEdit pending_user_edit(const ClusterMap& map, std::span<const std::s
 
 std::vector<topology::MapChange> adopt_users(const ClusterMap& map,
                                              std::span<const std::string> own_users) {
-  if (!topology::supports(map, topology::Feature::adopted_users)) return {};
   if (!is_new(map, own_users) || !do_all_declare(map, own_users)) {
     const std::string_view recorded = map.get(kUserDeclarersSetting).value_or("");
     const std::string declarers = user_declarers(map, recorded);

@@ -6,8 +6,6 @@
 
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
-#include "cluster/topology/features.h"
-#include "cluster/topology/split.h"
 #include "config/declared/declaration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
@@ -57,14 +55,6 @@ std::vector<MapChange> write_old_defaults(const ClusterMap& map) {
                             : std::string(old.value);
     changes.emplace_back(topology::ReplaceSetting{
         .name = std::string(old.key), .seen = std::nullopt, .value = std::move(value)});
-  }
-  // A leader of 0.6.0 would take the missing setting for `yes`.
-  if (!map.has(topology::kAutoSplitSetting) && topology::is_unsplit(map) &&
-      !supports(map, topology::Feature::split_on_request)) {
-    changes.emplace_back(
-        topology::ReplaceSetting{.name = std::string(topology::kAutoSplitSetting.name),
-                                 .seen = std::nullopt,
-                                 .value = "no"});
   }
   // This old default loses data, so the present one replaces it.
   if (const std::string_view key = topology::kOnDataLossSetting; !map.has(key)) {

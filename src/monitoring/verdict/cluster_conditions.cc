@@ -16,7 +16,6 @@
 #include "config/declared/migration.h"
 #include "monitoring/parts.h"
 #include "monitoring/verdict/absent_members.h"
-#include "monitoring/verdict/fsync_policy.h"
 #include "monitoring/verdict/loss_conditions.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "routing/shared_data.h"
@@ -235,7 +234,6 @@ void add_cluster_conditions(MonitoringParts& node, Verdict& verdict) {
   if (node.moves->unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
   add_members(node, view, shown, verdict);
   add_loss_conditions(map, node.runtime.values(), verdict);
-  add_older_members_policy(map, node.runtime.values(), verdict);
   add_availability(view, shown, verdict);
   add_redundancy(map, shown, verdict);
   add_plan(view, shown, verdict);

@@ -1,17 +1,10 @@
 #include "monitoring/verdict/fsync_policy.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/conditions/table.h"
-#include "base/join_strings.h"
 #include "base/planted.h"
-#include "cluster/topology/declarations.h"
-#include "cluster/topology/features.h"
-#include "config/map_config.h"
 #include "monitoring/verdict/cache_losses.h"
-#include "monitoring/verdict/verdict.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 #include "view/node_view.h"
@@ -30,17 +23,6 @@ std::string describe_weak_policy(const SettingValues& values) {
          "`, a power cut can lose acknowledged writes";
 }
 
-// The map doesn't show a CONFIG SET on that member, which ends with the upgrade's restart anyway.
-bool is_configured_with_always(const topology::ClusterMap& map, const topology::Member& member) {
-  const std::vector<ConfigEntry> entries = config_entries(map);
-  const auto entry = std::ranges::find(entries, kFsyncSetting, &ConfigEntry::name);
-  if (entry != entries.end()) return entry->value == "always";
-  const std::optional<topology::Declaration> declaration = topology::declaration_of(map, member);
-  const std::string* const declared =
-      declaration ? topology::declared_value(*declaration, kFsyncSetting) : nullptr;
-  return declared != nullptr && *declared == "always";
-}
-
 // Returns null unless the node is standalone, and has loaded its data.
 persistence::DataDirectory* standalone_directory(NodeView& node) {
   const Durability& durability = node.storage.durability();
@@ -49,23 +31,6 @@ persistence::DataDirectory* standalone_directory(NodeView& node) {
 }
 
 }  // namespace
-
-void add_older_members_policy(const topology::ClusterMap& map, const SettingValues& values,
-                              Verdict& verdict) {
-  if (!map.shares_data() || tolerates_loss(values)) return;
-  std::vector<std::string_view> weak;
-  for (const topology::Member& member : map.members) {
-    if (!supports(member, topology::Feature::durable_default) &&
-        !is_configured_with_always(map, member)) {
-      weak.push_back(member.name);
-    }
-  }
-  if (weak.empty()) return;
-  verdict.add(Condition::not_durable,
-              join_strings(weak, ", ") + (weak.size() == 1 ? " runs" : " run") +
-                  " the previous release without `appendfsync always`, so a power cut can lose "
-                  "acknowledged writes");
-}
 
 void FsyncPolicyWatch::record(NodeView& node) {
   persistence::DataDirectory* const directory = standalone_directory(node);

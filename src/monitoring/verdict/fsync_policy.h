@@ -6,18 +6,11 @@
 #include <optional>
 #include <string>
 
-#include "cluster/topology/cluster_map.h"
 #include "persistence/log_position.h"
 
 namespace quoris::server {
 
 struct NodeView;
-struct SettingValues;
-struct Verdict;
-
-// Adds `not-durable` for members of the previous release, which don't report it themselves.
-void add_older_members_policy(const topology::ClusterMap& map, const SettingValues& values,
-                              Verdict& verdict);
 
 class FsyncPolicyWatch {
  public:

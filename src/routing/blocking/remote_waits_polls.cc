@@ -9,7 +9,6 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "routing/blocking/remote_waits.h"
 #include "routing/shared_data.h"
 #include "server/connection/connections.h"
@@ -117,7 +116,6 @@ void RemoteWaits::check() {
   for (const WaitKey& key : unconfirmed_)
     polls_.add(primary_of(key.name), {key.db, key.name, key.type});
   for (const SessionId id : std::exchange(held_, {})) waits_.at(id).retry();
-  if (!shared_.replication().supports(topology::Feature::wait_leases)) return poll_all();
   WaitCheck asked{.node = runtime_.cluster()->number(), .queues = waits_.index().queues().size()};
   for (const auto& [name, group] : groups_) asked.queues += group.queues().size();
   std::set<NodeNumber> primaries;

@@ -32,8 +32,7 @@ std::set<NodeNumber> replica_peers(const topology::ClusterMap& map, NodeNumber s
 bool SnapshotStagger::applies() const {
   return runtime_.replication() != nullptr &&
          storage_.store().memory() >=
-             QUORIS_LIMIT("server: small snapshots are staggered", kStaggeredBytesMin, 0) &&
-         runtime_.cluster()->supports(topology::Feature::staggered_snapshots);
+             QUORIS_LIMIT("server: small snapshots are staggered", kStaggeredBytesMin, 0);
 }
 
 void SnapshotStagger::announce() {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/topology/features.h"
 #include "sim/scenarios/scenario.h"
 
 namespace quoris::sim {

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "command/export_errors.h"
 #include "rdb/index_data.h"
 #include "rdb/payload.h"
@@ -44,19 +43,10 @@ ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
   return *std::move(answer);
 }
 
-bool may_lock_partitions(const member::Replication& replication) {
-  return QUORIS_LIMIT("export: it begins as in a mixed cluster",
-                      replication.supports(topology::Feature::locked_exports), false) &&
+// The tiny limit makes the simulator take the path of a standby's full copy in every export.
+bool may_lock_partitions() {
+  return QUORIS_LIMIT("export: it begins as in a mixed cluster", true, false) &&
          !QUORIS_PLANTED("transactions: an export takes no locks");
-}
-
-// Members of 0.6.0 write only the longer back lengths, and Valkey's types only for a follower.
-rdb::Dialect usable_dialect(const member::Replication* replication,
-                            const SnapshotExport::Options& options) {
-  if (replication == nullptr || replication->supports(topology::Feature::export_dialects))
-    return options.dialect;
-  return options.cut && rdb::is_valkey(options.dialect) ? rdb::Dialect::valkey
-                                                        : rdb::Dialect::redis;
 }
 
 void add_catalog(rdb::FileWriter& file, std::string_view catalog) {
@@ -132,12 +122,10 @@ void SnapshotExport::begin() {
   std::vector<PartitionIndex> partitions;
   partitions.reserve(count);
   for (uint16_t i = 0; i < count; ++i) partitions.push_back(PartitionIndex{i});
-  options_.dialect = usable_dialect(runtime_.replication(), options_);
   const Action for_copy =
       options_.dialect == rdb::Dialect::valkey ? Action::begin_valkey_copy : Action::begin_copy;
   if (options_.cut && count > 1 && !runtime_.upstream().is_active()) return begin_at_cut(for_copy);
-  if (!options_.cut && count > 1 && may_lock_partitions(*runtime_.replication()))
-    return begin_under_locks();
+  if (!options_.cut && count > 1 && may_lock_partitions()) return begin_under_locks();
   request(options_.cut ? for_copy : Action::begin, partitions,
           [this](const Responses& responses) { on_begun(responses); });
 }

@@ -2,10 +2,10 @@
 //
 // It begins a snapshot at the primary of each partition (server/exec/exports), and then reads them
 // page by page while clients go on. In a sharded cluster, they begin under the sequencer's locks.
-// Beside members of 0.6.0, and for a standby's follower, they only have the same transactions: the
-// `begin` requests name the newest known batch, or one of them says that it has applied a newer
-// one. In that case the sequencer is paused until an attempt succeeds. Correctness does not depend
-// on the pause. docs/internals/transactions.md, "Exports".
+// For a standby's follower, they only have the same transactions: the `begin` requests name the
+// newest known batch, or one of them says that it has applied a newer one. In that case the
+// sequencer is paused until an attempt succeeds. Correctness does not depend on the pause.
+// docs/internals/transactions.md, "Exports".
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
@@ -43,7 +42,6 @@ void MessageJournal::send() {
   std::string commands = std::exchange(waiting_, {});
   if (!is_wanted()) return;
   if (cluster == nullptr) return local.insert(commands);
-  if (!topology::supports(cluster->map(), topology::Feature::journalled_messages)) return;
   sent_ = std::move(commands);
   submit();
 }

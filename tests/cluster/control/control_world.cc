@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "cluster/topology/features.h"
 #include "persistence/identity.h"
 
 namespace quoris::control::testing {

@@ -1,4 +1,6 @@
 // A member's answers about features follow the releases in the map.
+#include "cluster/topology/features.h"
+
 #include <catch2/catch.hpp>
 
 #include "tests/server/cluster/three_members.h"

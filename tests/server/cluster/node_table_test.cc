@@ -4,6 +4,7 @@
 
 #include "base/host_port.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/features.h"
 #include "tests/server/cluster/cluster_views_by_hand.h"
 #include "tests/server/cluster/parsed_reply.h"
 
