@@ -89,7 +89,7 @@ bool is_same_boot(const Identity& identity, Disk& disk) {
 
 Status write_identity(Disk& disk, const std::string& directory, const Identity& identity) {
   Record record;
-  record.format = raw(std::max(identity.format, store::DataFormat::durable_log));
+  record.format = raw(std::max(identity.format, store::DataFormat::deleted_users));
   record.add(kValueFormat, uint64_t{raw(identity.format)});
   record.add(kNodeId, identity.node_id);
   record.add(kHashSecret, identity.secret.seed);

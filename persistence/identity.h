@@ -38,7 +38,7 @@ enum class Awaited : uint8_t {
 };
 
 // `format` is the newest one that the stored values have needed. The file's first line names it or
-// DataFormat::durable_log, whichever is newer, so that an older release refuses the directory.
+// DataFormat::deleted_users, whichever is newer, so that an older release refuses the directory.
 struct Identity {
   store::DataFormat format = store::DataFormat::first;
   std::string node_id;  // 40 hexadecimal digits

@@ -10,7 +10,24 @@ namespace {
 
 constexpr char kStreamFrame = 'S';
 constexpr char kUsersFrame = 'U';
+constexpr char kRevocationsFrame = 'R';
 constexpr size_t kFrameHeaderBytes = 5;
+
+struct UsersWithRevocations {
+  SourceUsers users{};
+  Revocations revocations{};
+
+  static constexpr FieldList<&UsersWithRevocations::users, &UsersWithRevocations::revocations>
+      kFields{};
+};
+
+std::optional<SourceUsers> decode_users(char kind, std::string_view payload) {
+  if (kind == kUsersFrame) return decode_fields<SourceUsers>(payload);
+  std::optional<UsersWithRevocations> both = decode_fields<UsersWithRevocations>(payload);
+  if (!both) return std::nullopt;
+  both->users.revocations = std::move(both->revocations);
+  return std::move(both->users);
+}
 
 std::string frame_header(char kind, size_t bytes) {
   std::string header(kFrameHeaderBytes, kind);
@@ -26,11 +43,22 @@ std::string_view take_front(std::string_view& input, size_t bytes_max) {
 
 }  // namespace
 
+std::vector<std::string> deleted_users(const SourceUsers& users) {
+  std::vector<std::string> names;
+  if (!users.revocations) return names;
+  for (const UserDeletion& deletion : users.revocations->deletions) {
+    if (!std::ranges::contains(users.names, deletion.name)) names.push_back(deletion.name);
+  }
+  return names;
+}
+
 std::string stream_frame_header(size_t bytes) { return frame_header(kStreamFrame, bytes); }
 
 std::string users_frame(const SourceUsers& users) {
-  const std::string payload = encode_fields(users);
-  return frame_header(kUsersFrame, payload.size()) + payload;
+  std::string payload = encode_fields(users);
+  if (users.revocations) payload += encode_fields(*users.revocations);
+  const char kind = users.revocations ? kRevocationsFrame : kUsersFrame;
+  return frame_header(kind, payload.size()) + payload;
 }
 
 Result<LinkFrameReader::Part> LinkFrameReader::take(std::string_view& input) {
@@ -41,17 +69,17 @@ Result<LinkFrameReader::Part> LinkFrameReader::take(std::string_view& input) {
     for (size_t i = kFrameHeaderBytes - 1; i > 0; --i) {
       left_ = left_ << 8 | static_cast<uint8_t>(header_[i]);
     }
-    if (header_[0] != kStreamFrame && (header_[0] != kUsersFrame || left_ > kUsersBytesMax))
-      return damaged();
+    const bool has_users = header_[0] == kUsersFrame || header_[0] == kRevocationsFrame;
+    if (header_[0] != kStreamFrame && (!has_users || left_ > kUsersBytesMax)) return damaged();
   }
-  const bool is_stream = header_[0] == kStreamFrame;
+  const char kind = header_[0];
   const std::string_view payload = take_front(input, left_);
   left_ -= payload.size();
   if (left_ == 0) header_.clear();
-  if (is_stream) return Part{.stream = payload};
+  if (kind == kStreamFrame) return Part{.stream = payload};
   users_ += payload;
   if (left_ > 0) return Part{};
-  std::optional<SourceUsers> users = decode_fields<SourceUsers>(std::exchange(users_, {}));
+  std::optional<SourceUsers> users = decode_users(kind, std::exchange(users_, {}));
   if (!users) return damaged();
   return Part{.users = std::move(users)};
 }

@@ -137,6 +137,10 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const raft::RaftStorage* storage() const { return storage_.get(); }
 
+  // Returns true if a start after a power cut would have this version of the map. Otherwise the
+  // commit index is written without the usual delay.
+  [[nodiscard]] bool persist_map(LogIndex version);
+
   // Returns the Raft leader, or kNoNode if none is known.
   [[nodiscard]] NodeNumber leader() const;
 

@@ -22,6 +22,16 @@ Result<std::string_view> Control::rewrite_lost_files(bool is_damaged) {
   return lacks_node_file ? kNodeFileName : lost;
 }
 
+bool Control::persist_map(LogIndex version) {
+  if (raft_ == nullptr || storage_ == nullptr) return false;
+  if (storage_->durable_commit() >= version) return true;
+  if (raft_->has_commit_to_note() && raft_->committed_entry().index >= version) {
+    raft_->note_commit();
+    pump_soon();
+  }
+  return false;
+}
+
 std::vector<persistence::StoredFile> Control::stored_files() const {
   if (phase_ != Phase::member) return {};
   std::vector<persistence::StoredFile> files = storage_->stored_files();

@@ -233,6 +233,8 @@ std::optional<std::vector<ReportedCondition>> Member::conditions_of(NodeNumber p
   return reported;
 }
 
+bool Member::persist_map(LogIndex version) { return control_->persist_map(version); }
+
 bool Member::is_raft_disk_failing() const {
   return control_->storage() != nullptr && control_->storage()->has_failed();
 }

@@ -169,6 +169,8 @@ class Member final : public TurnHandler {
   // Returns a member's last report of its room, or null. It is valid during this turn.
   [[nodiscard]] const topology::RoomReport* room_of(NodeNumber member) const;
   [[nodiscard]] bool is_raft_disk_failing() const;
+  // Returns true once this version of the map is on disk, and otherwise hastens its write.
+  [[nodiscard]] bool persist_map(LogIndex version);
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
   [[nodiscard]] BusStats channel() const;

@@ -127,6 +127,7 @@ Result<RaftStorage::Opened> RaftStorage::open(Disk& disk, StorageOwner& owner,
   opened.storage->log_->file = std::move(file).value();
   opened.storage->log_->end = opened.storage->log_bytes_ = bytes.size();
   opened.storage->has_snapshot_ = opened.state.snapshot != nullptr;
+  opened.storage->durable_commit_ = opened.state.hard_state.commit;
   return opened;
 }
 
@@ -213,6 +214,7 @@ void RaftStorage::on_done(const std::shared_ptr<Job>& job, const Status& status)
   }
   for (const Persist& batch : job->batches) {
     if (batch.base) --new_logs_;
+    if (batch.hard_state) durable_commit_ = batch.hard_state->commit;
     if (batch.snapshot != nullptr) has_snapshot_ = true;
   }
   const uint64_t sequence = job->batches.back().sequence;

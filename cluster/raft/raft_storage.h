@@ -72,6 +72,9 @@ class RaftStorage {
   // Size of the log's file after the last job: what a snapshot would make small again.
   [[nodiscard]] uint64_t log_bytes() const { return log_bytes_; }
 
+  // The commit index that a start after a power cut would find.
+  [[nodiscard]] LogIndex durable_commit() const { return durable_commit_; }
+
  private:
   struct LogFile;
   struct Job;
@@ -94,6 +97,7 @@ class RaftStorage {
   bool has_snapshot_ = false;
   size_t new_logs_ = 0;  // batches with a base that are not durable yet
   WeakSelf<RaftStorage> self_{*this};
+  LogIndex durable_commit_{0};
 };
 
 struct RaftStorage::Opened {

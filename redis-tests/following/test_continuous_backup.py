@@ -162,10 +162,11 @@ class Standalone(ContinuousTest):
     def test_users_are_restored_as_they_were_at_the_moment(self):
         source, = self.site()
         call(source, "ACL", "SETUSER", "former", "on", ">old")
+        call(source, "ACL", "SETUSER", "app", "on", ">old")
         process = self.follow(source)
         self.catch_up(source)
         before = self.next_heartbeat()
-        call(source, "ACL", "SETUSER", "app", "on", ">new")
+        call(source, "ACL", "SETUSER", "app", "resetpass", ">new")
         self.catch_up(source)
         self.end(process)
         call(source, "ACL", "DELUSER", "former")
@@ -173,9 +174,10 @@ class Standalone(ContinuousTest):
         self.catch_up(source)
         self.quoris("restore", self.backup, "--users", *self.to)
         self.assertEqual(call(self.target, "ACL", "LIST"), call(source, "ACL", "LIST"))
-        call(self.target, "ACL", "DELUSER", "app")
+        call(self.target, "ACL", "SETUSER", "former")
         self.quoris("restore", self.backup, "--users", "--replace", "--until", before, *self.to)
-        self.assertEqual(call(self.target, "ACL", "USERS"), [b"default", b"former"])
+        self.assertEqual(call(self.target, "ACL", "USERS"), [b"app", b"default"])
+        self.assertEqual(call(self.target, "AUTH", "app", "old"), b"OK")
 
     def test_a_closed_stream_is_logged_as_a_reconnection(self):
         self.follow(self.target)

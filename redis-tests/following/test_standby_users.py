@@ -4,6 +4,7 @@ import unittest
 
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
 from support.harness import wait_until
+from support.resp import Client
 
 LINK = ("link", "on", ">link", "+psync", "+replconf", "+ping", "+info")
 LOGIN = ("--masteruser", "link", "--masterauth", "link")
@@ -40,6 +41,28 @@ class Standalone(FollowingTest):
             self.assertTrue(accepts(node, "link", "here"))
             self.assertNotIn(b"-debug", b"".join(call(node, "ACL", "LIST")))
 
+    def test_a_shared_default_password_follows_the_source(self):
+        [source, *_], standby = self.site(), self.site(*LOGIN)
+        call(source, "ACL", "SETUSER", *LINK, "+acl|list")
+        follow(standby[0], source)
+        catch_up(standby[-1], source)
+        with source.client() as there, standby[0].client() as here:
+            def warns():
+                return b"standby-users-differ" in here.raw("STATUS")
+            there.call("CONFIG", "SET", "requirepass", "old")
+            wait_until(warns, "the standby warns of its open default user", PATIENCE_S)
+            here.call("CONFIG", "SET", "requirepass", "old")
+            wait_until(lambda: not warns(), "the warning ends", PATIENCE_S)
+            there.call("CONFIG", "SET", "requirepass", "new")
+            there.call("SET", "later", "1")
+            wait_until(lambda: here.call("GET", "later"), "the write arrives", PATIENCE_S)
+            for node in standby:
+                with Client(("127.0.0.1", node.port)) as client:
+                    self.assertEqual([client.ask("AUTH", word).is_error for word in ("old", "new")],
+                                     [True, False])
+            for client in (here, there):
+                client.call("CONFIG", "SET", "requirepass", "")
+
 
 class InClusters(Standalone):
     NODES = 3
@@ -70,6 +93,19 @@ class WhoGetsWhat(FollowingTest):
         call(second, "ACL", "DELUSER", "former")
         follow(first, second)
         wait_until(lambda: users(first) == "default", "the user is deleted", PATIENCE_S)
+
+    def test_a_deletion_holds_against_a_site_that_has_not_seen_it(self):
+        [first], [second] = self.site(), self.site()
+        for node, deleted, kept in ((first, "one", "two"), (second, "two", "one")):
+            for name in (deleted, kept):
+                call(node, "ACL", "SETUSER", name, "on", ">old")
+            call(node, "ACL", "DELUSER", deleted)
+        follow(second, first)
+        catch_up(second, first)
+        self.assertEqual(users(second), "default")
+        call(first, "ACL", "SETUSER", "one", "on", ">new")
+        catch_up(second, first)
+        self.assertEqual(users(second), "default one")
 
     def test_the_stream_of_another_follower_has_no_users(self):
         [source] = self.site()

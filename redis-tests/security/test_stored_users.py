@@ -61,6 +61,49 @@ class StoredUsers(unittest.TestCase):
         self.restart("user gone on >a\nuser shop on >a\nuser app on >b\n")
         self.assertEqual(self.logins(*names), ["shop:b", "app:b", "new:a"])
 
+    def test_another_channel_default_undoes_no_command(self):
+        lines = "user gone on >a\nuser shop on >a\n"
+        self.start(lines)
+        self.call("ACL DELUSER gone", "ACL SETUSER shop resetpass >b")
+        self.restart(lines + "acl-pubsub-default allchannels\n")
+        self.assertEqual(self.logins("gone:a", "shop:a", "shop:b"), ["shop:b"])
+
+    def test_only_an_edit_after_a_deletion_adds_the_user_again(self):
+        acl = Path(self.server.folder, "users.acl")
+        acl.write_text(ADMIN + "user default off\nuser gone on >a\n")
+        use_config(self.server, f"aclfile {acl}\n")
+        self.server.start()
+        acl.write_text(acl.read_text().replace(">a\n", ">b\n"))
+        self.call("ACL DELUSER gone")
+        self.restart()
+        self.assertEqual(self.logins("gone:a", "gone:b"), [])
+        acl.write_text(acl.read_text().replace(">b\n", ">c\n"))
+        self.restart()
+        self.assertEqual(self.logins("gone:c"), ["gone:c"])
+
+    def test_a_restore_imports_deletions_and_undoes_none(self):
+        lines = "user gone on >a\nuser later on >a\nuser link on >a\nmasteruser link\n"
+        self.start(lines + "user restorer on >a ~* +@all\nuser absent on >a\n")
+        self.call("ACL DELUSER gone link restorer absent")
+        backup = Path(self.server.folder, "backup")
+        subprocess.run([QUORIS, "backup", "--from", f"127.0.0.1:{self.server.port}", backup],
+                       capture_output=True, check=True)
+        self.server.kill()
+        self.file.unlink()
+        self.config.write_text(ADMIN + lines + "user restorer on >a ~* +@all\n")
+        self.server.start()
+        self.call("ACL DELUSER later")
+        target = f"redis://restorer:a@127.0.0.1:{self.server.port}"
+        said = subprocess.run([QUORIS, "restore", backup, "--users", "--to", target], check=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout
+        self.assertIn('deleted since: "later"', said)
+        self.restart()
+        self.assertEqual(self.logins("gone:a", "later:a", "link:a", "restorer:a"),
+                         ["link:a", "restorer:a"])
+        with self.server.client() as client:
+            self.assertEqual(client.call("REPLCONF", "deleted-users", 1),
+                             [b"later", b"gone", b"absent"])
+
     def test_the_password_is_that_of_the_last_command_or_edit(self):
         names = ("default:a", "default:b", "default:c", "default:any")
         self.start("requirepass a\n")
@@ -96,7 +139,7 @@ class StoredUsers(unittest.TestCase):
         self.config.write_text(ADMIN + "user app on >b\nuser new on >a\n")
         said = subprocess.run([QUORIS, "check-config", self.config, "--dir", self.server.folder],
                               capture_output=True, check=True, env=self.server.environment).stderr
-        self.assertIn(b"will delete old and change app\n", said)
+        self.assertIn(b"will add new and delete old and change app\n", said)
 
     def test_a_damaged_file_stops_the_start(self):
         self.start("")

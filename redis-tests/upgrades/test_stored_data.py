@@ -12,8 +12,8 @@ import unittest
 from support.cluster import JOIN_S, ClusterTest, values_of
 from support.datasets.contents import contents
 from support.datasets.indexes import indexes_of
-from support.datasets.stored_data import (BESIDE, USERS_FILE, found_beside, state_of_member, unpack,
-                                          value_format)
+from support.datasets.stored_data import (BESIDE, CONFIGURED_USER, USERS_FILE, found_beside,
+                                          state_of_member, unpack, value_format)
 from support.datasets.stream_data import ADDS, IDS
 from support.following import RawFollower
 from support.harness import QUORIS, start_quoris, wait_until
@@ -93,6 +93,9 @@ class StoredData(ClusterTest):
 
     def test_a_node_alone_of_format_14_with_copies(self):
         self.check_alone("format14-copies", more_keys_than=11)
+
+    def test_a_node_alone_of_format_15(self):
+        self.check_alone("format15-alone", *CONFIGURED_USER, more_keys_than=20)
 
     def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)
@@ -184,6 +187,12 @@ class StoredData(ClusterTest):
 
     def test_members_of_format_14(self):
         self.check_shared("format14-shared", range(16))
+
+    def test_members_of_format_15(self):
+        cluster, wanted = self.members("format15-shared")
+        for node in cluster.nodes:
+            cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
+            self.check_same(node.client(), wanted[node.name])
 
     def test_a_node_alone_of_format_10(self):
         folder, wanted = self.unpacked("format10-alone")

@@ -16,6 +16,7 @@
 #include "config/declared/migration.h"
 #include "config/declared/overrides.h"
 #include "config/map_users.h"
+#include "config/start_users.h"
 #include "server/exec/node_context.h"
 #include "server/settings/client_port.h"
 #include "view/map_changes.h"
@@ -182,7 +183,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});
   }
-  for (topology::Setting& user : users_to_found_with(settings.values().users)) {
+  for (topology::Setting& user : users_to_found_with(user_configuration(settings.values()).lines)) {
     found.push_back(std::move(user));
   }
   return found;

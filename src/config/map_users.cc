@@ -14,9 +14,11 @@
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "config/command_table.h"
+#include "config/declared/configured_users.h"
 #include "config/declared/declaration.h"
 #include "config/declared/overrides.h"
 #include "config/declared/password_rotation.h"
+#include "config/start_users.h"
 #include "server/exec/node_context.h"
 #include "view/barrier.h"
 #include "view/map_changes.h"
@@ -79,7 +81,8 @@ bool MapUsers::can_hold(std::span<const std::string> lines) {
   return lines.size() <= kUsersMax && bytes <= kBytesMax;
 }
 
-MapUsers::MapUsers(NodeView& node, member::Member& cluster) : node_(node), cluster_(cluster) {
+MapUsers::MapUsers(NodeView& node, member::Member& cluster)
+    : node_(node), cluster_(cluster), started_with_(user_configuration(node.runtime.values())) {
   const std::string& password = node.runtime.values().requirepass;
   if (!password.empty()) declared_password_ = access::hash_password(password);
 }
@@ -93,7 +96,10 @@ void MapUsers::refresh() {
 }
 
 void MapUsers::load(const ClusterMap& map, LogIndex before) {
-  node_.exec.rights().set_carried(map.get(topology::kCarriedUsersSetting).value_or(""));
+  node_.exec.rights().set_records(
+      map.get(topology::kCarriedUsersSetting).value_or(""),
+      {.deletions = deletions_in(map),
+       .shared_password = std::string(map.get(topology::kSharedPasswordSetting).value_or(""))});
   if (!has_users(map)) return;
   std::string lines = "\n";
   for (const Setting& setting : map.settings) {
@@ -232,7 +238,8 @@ void MapUsers::apply(ContextOf<NodeView> context, std::string_view name,
         if (on_applied) on_applied();
         out.ok();
       },
-      await_members(context));
+      // The rules of a new user revoke nothing.
+      added > 0 ? await_members(context) : await_revocation(context));
 }
 
 void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
@@ -263,6 +270,15 @@ void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
   size_t bytes = 0;
   for (const auto& [name, size] : all) bytes += size;
   if (bytes > kBytesMax) return context.reply().error(kUsersTakeTooMuch);
+  steps.emplace_back([removed](const ClusterMap& map) {
+    return store_deletions(map, deletions_after(map, removed));
+  });
+  const std::vector<std::string> edited = lines_in_acl_file(
+      node_.runtime.values(),
+      [this](const std::string& path) { return node_.runtime.edge().read_file(path); }, removed);
+  steps.emplace_back([this, removed, edited](const ClusterMap& map) {
+    return record_earlier_edits(map, started_with_, removed, edited);
+  });
   for (const std::string& name : removed) {
     steps.push_back(set_to(setting_of_user(name), std::nullopt));
   }
@@ -280,7 +296,7 @@ void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
         if (reply) return reply(out);
         out.ok();
       },
-      await_members(context));
+      await_revocation(context));
 }
 
 bool has_default_user_in_map(NodeView& node) {
@@ -312,6 +328,21 @@ std::vector<std::string> user_lines_in(const ClusterMap& map) {
     if (kUserLines.includes(setting.name)) lines.push_back(setting.value);
   }
   return lines;
+}
+
+UserDeletions deletions_in(const ClusterMap& map) {
+  return decode_deletions(map.get(topology::kDeletedUsersSetting).value_or(""));
+}
+
+UserDeletions deletions_after(const ClusterMap& map, std::span<const std::string> names) {
+  return with_deleted(deletions_in(map), names, user_lines_in(map),
+                      map.get(topology::kConfiguredUsersSetting).value_or(""));
+}
+
+std::optional<topology::MapChange> store_deletions(const ClusterMap& map,
+                                                   const UserDeletions& deletions) {
+  if (deletions == deletions_in(map)) return std::nullopt;
+  return replace_key(map, topology::kDeletedUsersSetting, encode_deletions(deletions));
 }
 
 std::vector<topology::SetSetting> settings_for(const ClusterMap& map,

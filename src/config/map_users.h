@@ -17,6 +17,7 @@
 #include "access/user.h"
 #include "access/user_edits.h"
 #include "cluster/topology/map_change.h"
+#include "config/deleted_users.h"
 #include "resp/reply_writer.h"
 #include "server/exec/node_context.h"
 
@@ -50,12 +51,14 @@ class MapUsers {
   void apply(ContextOf<NodeView> context, std::string_view name,
              std::span<const std::string_view> rules, std::function<void()> on_applied = {});
 
-  // Stores the `changed` users in the map and deletes the `removed` ones. Once this node has
-  // applied that, the client gets OK or what `reply` writes. `records` are stored last.
+  // Stores the `changed` users in the map and deletes the `removed` ones. Once the members have
+  // that on disk, the client gets OK or what `reply` writes. `records` are stored last.
   void change(ContextOf<NodeView> context, std::vector<access::User> changed,
               const std::vector<std::string>& removed,
               std::function<void(resp::ReplyWriter&)> reply = {},
               std::span<const topology::SetSetting> records = {});
+
+  [[nodiscard]] const access::UserConfiguration& started_with() const { return started_with_; }
 
  private:
   struct Draft;
@@ -71,6 +74,7 @@ class MapUsers {
 
   NodeView& node_;
   member::Member& cluster_;
+  const access::UserConfiguration started_with_;
   LogIndex seen_{0};
   std::string lines_;                           // the ACL lines of all users, as last applied
   std::string declared_password_;               // the hash of `requirepass` at the start, or empty
@@ -88,6 +92,16 @@ class MapUsers {
     const topology::ClusterMap& map, std::span<const std::string> rules);
 
 [[nodiscard]] std::vector<std::string> user_lines_in(const topology::ClusterMap& map);
+
+[[nodiscard]] UserDeletions deletions_in(const topology::ClusterMap& map);
+
+// Returns the deletions of `map`, with those of these names.
+[[nodiscard]] UserDeletions deletions_after(const topology::ClusterMap& map,
+                                            std::span<const std::string> names);
+
+// Returns nothing if the map has these deletions already.
+[[nodiscard]] std::optional<topology::MapChange> store_deletions(const topology::ClusterMap& map,
+                                                                 const UserDeletions& deletions);
 
 // Returns the changes that make the edit, deletions first.
 [[nodiscard]] std::vector<topology::SetSetting> settings_for(const topology::ClusterMap& map,

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "access/user_lines.h"
+#include "base/assert.h"
+#include "base/text_file.h"
 #include "config/command_table.h"
 #include "config/map_users.h"
 
@@ -16,19 +18,75 @@ namespace {
 
 using Users = Result<std::vector<access::User>, std::string>;
 
+using OneUser = Result<access::User, std::string>;
+
+access::RuleContext configured_context(bool opens_channels) {
+  return {.commands = command_table(), .opens_channels = opens_channels};
+}
+
 // As in Redis a line about the default user begins with one who may do nothing.
+OneUser user_of_words(const std::vector<std::string>& line, const access::RuleContext& context) {
+  access::User user(line[0], context);
+  std::vector<std::string_view> rules;
+  if (line[0] == access::User::kDefaultName) rules.emplace_back("reset");
+  rules.insert(rules.end(), line.begin() + 1, line.end());
+  const auto applied = user.apply_all(rules, context);
+  if (!applied) return fmt::format("user {}: {}", line[0], applied.error());
+  return user;
+}
+
 Users users_of_lines(const SettingValues& values, const access::RuleContext& context) {
   std::vector<access::User> users;
   for (const std::vector<std::string>& line : values.user_lines) {
-    access::User user(line[0], context);
-    std::vector<std::string_view> rules;
-    if (line[0] == access::User::kDefaultName) rules.emplace_back("reset");
-    rules.insert(rules.end(), line.begin() + 1, line.end());
-    const auto applied = user.apply_all(rules, context);
-    if (!applied) return fmt::format("user {}: {}", line[0], applied.error());
-    users.push_back(std::move(user));
+    OneUser user = user_of_words(line, context);
+    if (!user) return user.error();
+    users.push_back(std::move(user).value());
   }
   return users;
+}
+
+// Takes the users that one line gives with closed and with open channels. Their descriptions differ
+// only in the selectors that say nothing about channels. REQUIRES: one of them is valid.
+std::string line_without_implied_channels(const OneUser& closed, const OneUser& open) {
+  if (!closed || !open) return access::line_of(closed ? *closed : *open);
+  const std::string closed_line = access::line_of(*closed);
+  const std::string open_line = access::line_of(*open);
+  std::string line;
+  std::string_view left = closed_line;
+  std::string_view right = open_line;
+  while (!left.empty()) {
+    constexpr std::string_view kClosed = "resetchannels ";
+    constexpr std::string_view kOpen = "&* ";
+    if (left.starts_with(kClosed) && right.starts_with(kOpen)) {
+      left.remove_prefix(kClosed.size());
+      right.remove_prefix(kOpen.size());
+    } else if (right.starts_with(left.front())) {
+      line += left.front();
+      left.remove_prefix(1);
+      right.remove_prefix(1);
+    } else {
+      break;
+    }
+  }
+  QUORIS_ASSERT(left.empty());
+  return line;
+}
+
+// REQUIRES: the `user` lines and the ACL file's text are valid.
+std::vector<std::string> lines_to_keep(const SettingValues& values, std::string_view file) {
+  const access::RuleContext closed = configured_context(false);
+  const access::RuleContext open = configured_context(true);
+  std::vector<std::string> lines;
+  for (const std::vector<std::string>& words : values.user_lines) {
+    lines.push_back(
+        line_without_implied_channels(user_of_words(words, closed), user_of_words(words, open)));
+  }
+  for (const std::string_view line : text_file::lines(file)) {
+    if (text_file::is_blank_or_comment(line)) continue;
+    lines.push_back(line_without_implied_channels(access::user_of_line(line, closed),
+                                                  access::user_of_line(line, open)));
+  }
+  return lines;
 }
 
 }  // namespace
@@ -46,14 +104,15 @@ Status load_users(Settings& settings, const ReadFile& read) {
                  "users are defined both in the settings (user) and in an ACL file (aclfile): use "
                  "only one of them"};
   }
-  const access::RuleContext context{
-      .commands = command_table(),
-      .opens_channels = values.acl_pubsub_default == ChannelDefault::allchannels};
+  const access::RuleContext context =
+      configured_context(values.acl_pubsub_default == ChannelDefault::allchannels);
   Users users = users_of_lines(values, context);
+  std::string file;
   if (!path.empty()) {
     const Result<std::string> text = read(path);
     if (!text) return Error{text.error().code, "aclfile: " + text.error().message};
-    users = access::read_users(*text, path, context);
+    file = *text;
+    users = access::read_users(file, path, context);
   }
   if (!users) return Error{Errc::invalid_argument, users.error()};
   const bool has_default =
@@ -83,8 +142,39 @@ Status load_users(Settings& settings, const ReadFile& read) {
       return Error{Errc::limit_exceeded, "a cluster is limited to 256 KiB of ACL rules in total"};
     }
   }
-  settings.set_users(std::move(lines));
+  settings.set_users(lines_to_keep(values, file));
   return ok();
+}
+
+access::UserConfiguration user_configuration(const SettingValues& values) {
+  const auto completed = [](const std::string& line, bool opens_channels) {
+    access::RuleContext context = configured_context(opens_channels);
+    context.skips_unknown = true;
+    return access::line_of(access::user_of_line(line, context).value());
+  };
+  access::UserConfiguration users{.opens_channels =
+                                      values.acl_pubsub_default == ChannelDefault::allchannels};
+  for (const std::string& line : values.users) {
+    users.lines.push_back(completed(line, users.opens_channels));
+    users.other_lines.push_back(completed(line, !users.opens_channels));
+  }
+  return users;
+}
+
+std::vector<std::string> lines_in_acl_file(const SettingValues& values, const ReadFile& read,
+                                           const std::vector<std::string>& names) {
+  const std::string path = acl_path(values);
+  if (path.empty()) return {};
+  const Result<std::string> text = read(path);
+  if (!text) return {};
+  const access::RuleContext context =
+      configured_context(values.acl_pubsub_default == ChannelDefault::allchannels);
+  std::vector<std::string> lines;
+  for (const std::string_view line : text_file::lines(*text)) {
+    const OneUser user = access::user_of_line(line, context);
+    if (user && std::ranges::contains(names, user->name())) lines.push_back(access::line_of(*user));
+  }
+  return lines;
 }
 
 }  // namespace quoris::server

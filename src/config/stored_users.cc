@@ -6,9 +6,12 @@
 #include <utility>
 
 #include "access/user_lines.h"
+#include "base/text.h"
 #include "config/command_table.h"
 #include "config/declared/configured_users.h"
+#include "config/deleted_users.h"
 #include "config/map_users.h"
+#include "config/start_users.h"
 #include "persistence/identity.h"
 #include "persistence/paths.h"
 #include "persistence/record_file.h"
@@ -26,6 +29,7 @@ struct UsersFile {
   access::ConfiguredUsers configured{};
   std::string passwords{};
   std::string carried{};
+  resp::Revocations revocations{};
 };
 
 Result<std::optional<UsersFile>> read_users_file(Disk& disk, const std::string& directory) {
@@ -45,8 +49,16 @@ Result<std::optional<UsersFile>> read_users_file(Disk& disk, const std::string& 
   UsersFile file{
       .configured = {.names = tags("configured-names"), .lines = tags("configured-lines")},
       .passwords = tags("configured-passwords"),
-      .carried = tags("carried")};
+      .carried = tags("carried"),
+      .revocations = {.shared_password = tags("shared-password")}};
   for (const auto& [name, value] : record->fields) {
+    if (name == "deleted") {
+      const size_t space = std::min(value.find(' '), value.size());
+      const std::optional<uint64_t> count = parse_uint64(std::string_view(value).substr(0, space));
+      if (!count) return unreadable(Errc::corrupt, "a deletion is not valid");
+      file.revocations.deletions.push_back(
+          {.name = value.substr(std::min(space + 1, value.size())), .count = *count});
+    }
     if (name != "line") continue;
     const auto user =
         access::user_of_line(value, {.commands = command_table(), .skips_unknown = true});
@@ -63,7 +75,8 @@ access::User user_of_stored_line(std::string_view line) {
 
 access::UserEdit edit_at_start(const UsersFile& file, const SettingValues& values) {
   constexpr std::string_view kDefault = access::User::kDefaultName;
-  access::UserEdit edit = access::edit_for_configuration(file.lines, values.users, file.configured);
+  access::UserEdit edit =
+      access::edit_for_configuration(file.lines, user_configuration(values), file.configured);
   const std::string* const line = access::find_user_line(file.lines, kDefault);
   // A configured line for the default user overrides `requirepass`.
   if (line == nullptr || access::has_tag(file.passwords, values.requirepass) ||
@@ -77,11 +90,19 @@ access::UserEdit edit_at_start(const UsersFile& file, const SettingValues& value
   return edit;
 }
 
+UserDeletions deletions_at_start(const UsersFile& file, const SettingValues& values,
+                                 const access::UserEdit& edit) {
+  std::vector<std::string> names = missing_users(values.users, file.lines, file.configured.names);
+  names.insert(names.end(), edit.removed.begin(), edit.removed.end());
+  return with_deleted(file.revocations.deletions, names, file.lines, file.configured.names);
+}
+
 }  // namespace
 
 StoredUsers::StoredUsers(NodeView& node)
     : node_(node),
-      configured_(access::configured_users_of(node.runtime.values().users)),
+      started_with_(user_configuration(node.runtime.values())),
+      configured_(access::configured_users_of(started_with_.lines, started_with_.opens_channels)),
       passwords_(access::tag_of(node.runtime.values().requirepass)),
       stored_version_(node.exec.rights().version()) {}
 
@@ -100,7 +121,9 @@ Status StoredUsers::load() {
     users.push_back(user_of_stored_line(line));
   }
   rights.replace_all(std::move(users), nullptr);
-  rights.set_carried(file->carried);
+  resp::Revocations revocations = file->revocations;
+  revocations.deletions = deletions_at_start(*file, node_.runtime.values(), edit);
+  rights.set_records(file->carried, revocations);
   if (!std::ranges::equal(configured, rights.lines(), &access::are_same_user)) {
     node_.runtime.log().write(
         LogLevel::notice, "the users differ from the configured ones, by changes that {} records",
@@ -108,7 +131,9 @@ Status StoredUsers::load() {
   }
   has_file_ = true;
   stored_version_ = rights.version();
-  is_outdated_ = !edit.empty() || file->configured != configured_ || file->passwords != passwords_;
+  is_outdated_ = !edit.empty() || file->configured != configured_ ||
+                 file->passwords != passwords_ ||
+                 revocations.deletions != file->revocations.deletions;
   node_.storage.durability().files().keep(persistence::kUsersName, [this] { return write(); });
   // After an error, the next start makes the same edit.
   static_cast<void>(store());
@@ -122,6 +147,11 @@ Status StoredUsers::write() {
   record.add("configured-lines", configured_.lines);
   record.add("configured-passwords", passwords_);
   record.add("carried", rights.carried());
+  const resp::Revocations revocations = rights.revocations();
+  record.add("shared-password", revocations.shared_password);
+  for (const resp::UserDeletion& deletion : revocations.deletions) {
+    record.add("deleted", fmt::format("{} {}", deletion.count, deletion.name));
+  }
   for (std::string& line : rights.lines()) record.add("line", std::move(line));
   return persistence::replace_record(node_.runtime.env().disk,
                                      node_.storage.durability().directory()->path(),
@@ -139,8 +169,23 @@ Status StoredUsers::store() {
   return ok();
 }
 
+void StoredUsers::note_deletion(const std::vector<std::string>& names) {
+  Rights& rights = node_.exec.rights();
+  resp::Revocations revocations = rights.revocations();
+  revocations.deletions =
+      with_deleted(std::move(revocations.deletions), names, rights.lines(), configured_.names);
+  rights.set_records(rights.carried(), revocations);
+  // A line that was edited before the deletion must not undo it.
+  const std::vector<std::string> edited = lines_in_acl_file(
+      node_.runtime.values(),
+      [this](const std::string& path) { return node_.runtime.edge().read_file(path); }, names);
+  access::add_tags(configured_.lines, access::tags_of_lines(edited), kUsersFileBytesMax);
+  is_outdated_ = is_outdated_ || !edited.empty();
+}
+
 void StoredUsers::note_acl_file(std::span<const std::string> lines) {
-  configured_ = access::configured_users_of(lines);
+  configured_ =
+      access::configured_users_of(lines, node_.exec.rights().rule_context().opens_channels);
   is_outdated_ = is_outdated_ || has_file_;
 }
 
@@ -151,11 +196,11 @@ void StoredUsers::note_config_rewrite() {
   passwords_.resize(values.requirepass.empty() ? 0 : access::kTagBytes);
   passwords_ += access::tag_of(values.requirepass);
   if (values.aclfile.empty()) {
-    std::vector<std::string> lines = values.users;
+    std::vector<std::string> lines = started_with_.lines;
     for (const std::vector<std::string>& words : node_.exec.rights().config_lines()) {
       lines.push_back(access::line_of(*node_.exec.rights().find(words.front())));
     }
-    configured_ = access::configured_users_of(lines);
+    configured_ = access::configured_users_of(lines, started_with_.opens_channels);
   }
   is_outdated_ = is_outdated_ || has_file_;
 }
@@ -168,18 +213,18 @@ void StoredUsers::tick() {
   }
 }
 
-Result<std::optional<std::vector<std::string>>> stored_users_at_start(Disk& disk,
-                                                                      const SettingValues& values) {
-  using Lines = std::optional<std::vector<std::string>>;
+Result<std::optional<UsersAtStart>> stored_users_at_start(Disk& disk, const SettingValues& values) {
   const auto read = read_users_file(disk, values.data_dir);
   if (!read) return read.error();
   const std::optional<UsersFile>& file = *read;
-  if (!file) return Lines();
-  std::vector<std::string> lines = access::after_edit(file->lines, edit_at_start(*file, values));
+  if (!file) return std::optional<UsersAtStart>();
+  const access::UserEdit edit = edit_at_start(*file, values);
+  UsersAtStart users{.lines = access::after_edit(file->lines, edit),
+                     .deletions = encode_deletions(deletions_at_start(*file, values, edit))};
   access::User plain = access::User::make_default({.commands = command_table()});
   plain.set_password(values.requirepass);
-  std::erase(lines, access::line_of(plain));
-  return Lines(std::move(lines));
+  std::erase(users.lines, access::line_of(plain));
+  return std::optional(std::move(users));
 }
 
 Result<UserChanges> users_changed_by_start(Disk& disk, const SettingValues& values,
@@ -188,7 +233,7 @@ Result<UserChanges> users_changed_by_start(Disk& disk, const SettingValues& valu
   access::UserEdit edit;
   if (map != nullptr) {
     present = user_lines_in(*map);
-    edit = pending_user_edit(*map, values.users);
+    edit = pending_user_edit(*map, user_configuration(values));
   } else {
     const auto read = read_users_file(disk, values.data_dir);
     if (!read) return read.error();
@@ -200,7 +245,9 @@ Result<UserChanges> users_changed_by_start(Disk& disk, const SettingValues& valu
   UserChanges changes{.removed = std::move(edit.removed)};
   for (const std::string& line : edit.lines) {
     const std::string_view name = access::name_in_user_line(line);
-    if (access::find_user_line(present, name) != nullptr) changes.changed.emplace_back(name);
+    const bool exists =
+        name == access::User::kDefaultName || access::find_user_line(present, name) != nullptr;
+    (exists ? changes.changed : changes.added).emplace_back(name);
   }
   return changes;
 }

@@ -157,7 +157,7 @@ std::string local_address(const std::vector<std::string>& bind) {
 struct MemberPlan {
   NodePorts ports;
   bool has_own_data = false;
-  std::optional<std::vector<std::string>> own_users{};  // that it stored as a standalone node
+  std::optional<server::UsersAtStart> own_users{};  // that it stored as a standalone node
 };
 
 // Returns nothing for a standalone node. Only reads the directory, which need not exist.
@@ -200,7 +200,7 @@ Result<std::optional<MemberPlan>> plan_start(Disk& disk, const server::Settings&
   auto users = server::stored_users_at_start(disk, values);
   if (!users) return users.error();
   plan.own_users = std::move(users).value();
-  if (plan.own_users && !server::MapUsers::can_hold(*plan.own_users)) {
+  if (plan.own_users && !server::MapUsers::can_hold(plan.own_users->lines)) {
     return Error{Errc::limit_exceeded,
                  "a cluster is limited to 500 users, with 4 KiB of rules each and 256 KiB in "
                  "total. Start the node without cluster-port, and delete users (ACL DELUSER)"};
@@ -318,10 +318,12 @@ member::StartConfig ClusterEdge::start_config() const {
     std::erase_if(config.settings, [](const topology::Setting& setting) {
       return topology::kUserLines.includes(setting.name) || topology::kUsersSetting == setting.name;
     });
-    std::ranges::move(server::users_to_found_with(*own_users_),
+    std::ranges::move(server::users_to_found_with(own_users_->lines),
                       std::back_inserter(config.settings));
     // Without this flag, a configured user that a command has deleted would return.
-    if (own_users_->empty()) config.settings.push_back(first_setting(topology::kUsersSetting, {}));
+    if (own_users_->lines.empty())
+      config.settings.push_back(first_setting(topology::kUsersSetting, {}));
+    config.settings.push_back(first_setting(topology::kDeletedUsersSetting, own_users_->deletions));
   }
   std::vector<topology::Setting> functions = own_functions();
   std::ranges::move(

@@ -18,6 +18,7 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "cluster/member/member.h"
+#include "config/stored_users.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
 #include "net/nested_loop.h"
@@ -95,7 +96,7 @@ class ClusterEdge final {
 
   Context context_;
   OnFatal on_fatal_;
-  std::optional<std::vector<std::string>> own_users_;  // of a former standalone node
+  std::optional<server::UsersAtStart> own_users_;  // of a former standalone node
   bool has_own_data_ = false;  // of a node that ran alone: the cluster is founded with it
   Log log_;
   // In the order in which they need each other.

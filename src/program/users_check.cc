@@ -27,6 +27,7 @@ bool declares_users_elsewhere(const topology::ClusterMap& map, NodeNumber self) 
 
 std::string describe_user_changes(const server::UserChanges& changes) {
   std::vector<std::string> parts;
+  if (!changes.added.empty()) parts.push_back("add " + join_strings(changes.added, ", "));
   if (!changes.removed.empty()) parts.push_back("delete " + join_strings(changes.removed, ", "));
   if (!changes.changed.empty()) parts.push_back("change " + join_strings(changes.changed, ", "));
   return join_strings(parts, " and ");

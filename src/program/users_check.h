@@ -1,4 +1,4 @@
-// The part of `quoris check-config` that foresees which users a start would delete or change.
+// The part of `quoris check-config` that foresees which users a start would add, delete or change.
 #pragma once
 
 #include "base/disk.h"

@@ -24,8 +24,11 @@ enum class DataFormat : uint8_t {
   // mutations. Every directory has this format from its first start with 0.7.0, so no store needs
   // to ask for it.
   durable_log = 14,
+  // quoris.users and the cluster map may record deleted users, which an older release would forget.
+  // Every directory has this format from its first start with 0.8.0.
+  deleted_users = 15,
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::durable_log;
+inline constexpr DataFormat kNewestFormat = DataFormat::deleted_users;
 
 }  // namespace quoris::store

@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/map_keys.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
 #include "view/members.h"
@@ -134,6 +135,17 @@ std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context
   };
 }
 
+std::function<void(const ChangeDone&)> await_revocation(ContextOf<NodeView> context) {
+  NodeView& node = context.node();
+  if (!may_await_members(context)) return {};
+  return [&node](const ChangeDone& done) {
+    const auto end = [done](const std::string& problem) {
+      done(problem.empty() ? "" : "ERR the change is committed, but " + problem);
+    };
+    await_barrier(node, {.settings = {std::string(topology::kUsersSetting)}, .done = end});
+  };
+}
+
 void answer_barrier(NodeView& node, const member::Notification& question,
                     const AppliedMap& applied) {
   const auto query = decode_fields<BarrierQuery>(question.subject);
@@ -148,6 +160,16 @@ void answer_barrier(NodeView& node, const member::Notification& question,
   }
   for (const std::string& name : query->settings) {
     if (answer.failure.empty()) answer.failure = applied.failure(name);
+  }
+  member::Member& cluster = *node.runtime.cluster();
+  if (std::ranges::contains(query->settings, topology::kUsersSetting.name) &&
+      !QUORIS_PLANTED("users: a revocation is acknowledged before it is on disk") &&
+      !cluster.persist_map(query->version)) {
+    if (cluster.is_raft_disk_failing()) {
+      answer.failure = "it can't write to its disk, so a restart may undo the change there";
+    } else {
+      answer.has_passed = false;
+    }
   }
   shared.node_queries().answer(question, encode_fields(answer));
 }

@@ -23,7 +23,8 @@ struct Barrier {
   // Also waits until each member is paused, and has no write in flight, no hint to deliver and no
   // transaction to apply.
   bool drains_writes = false;
-  // The settings of CLUSTER CONFIG about which members report failures.
+  // The settings of CLUSTER CONFIG about which members report failures. With kUsersSetting among
+  // them, each member also writes the map to disk.
   std::vector<std::string> settings{};
   // If set, ends the wait with success as soon as it returns true.
   std::function<bool()> is_obsolete{};
@@ -40,6 +41,11 @@ void await_barrier(NodeView& node, Barrier barrier);
 // Returns a sequel for change_map() that waits briefly until the other members have the change, so
 // that the client's next connection finds it on any node. It never fails.
 [[nodiscard]] std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context);
+
+// Returns a sequel for change_map() that waits until the other members have the changed users on
+// disk, so that no power cut brings a revoked login back. It fails if a member that is up does not
+// confirm that.
+[[nodiscard]] std::function<void(const ChangeDone&)> await_revocation(ContextOf<NodeView> context);
 
 // How far this node has put the cluster map in force.
 struct AppliedMap {

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include "cluster/member/member.h"
 #include "command/errors.h"
@@ -23,7 +24,8 @@ struct AwaitedChange {
   std::vector<ChangeStep> steps;
   std::function<void(const ChangeDone&)> then;
   size_t next = 0;
-  int tries_left = 0;  // retries left for the current step
+  int tries = 0;      // retries of the current step
+  int tries_max = 0;  // for the change that was proposed last
   bool has_changed = false;
   bool is_replayed = false;  // see CallerPolicy
   std::string error{};       // empty if all steps were applied
@@ -31,6 +33,8 @@ struct AwaitedChange {
 };
 
 constexpr int kTries = 5;
+// A replacement is late only if another one has succeeded, so concurrent clients take turns.
+constexpr int kReplacementTries = 256;
 
 LinkHooks* link_of_waiter(const AwaitedChange& waiter) {
   const Session* const session = waiter.node.connections.clients().find(waiter.session);
@@ -55,11 +59,12 @@ void on_result(const std::shared_ptr<AwaitedChange>& waiter, const member::Propo
     case Verdict::applied:
       ++waiter->next;
       waiter->has_changed = true;
-      waiter->tries_left = kTries;
+      waiter->tries = 0;
       return go_on(waiter);
     case Verdict::refused:
       // The change was based on outdated state, so rebuild the step and retry.
-      if (result.why == topology::Refusal::late && waiter->tries_left-- > 0) return go_on(waiter);
+      if (result.why == topology::Refusal::late && waiter->tries++ < waiter->tries_max)
+        return go_on(waiter);
       return end(waiter, errors::change_refused(result.message));
     case Verdict::unreachable:
       return end(waiter, result.was_asked || waiter->has_changed
@@ -79,6 +84,8 @@ void go_on(const std::shared_ptr<AwaitedChange>& waiter) {
     std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
     if (!change) continue;
     if (const LinkHooks* const link = link_of_waiter(*waiter)) link->fence(cluster.map(), *change);
+    waiter->tries_max =
+        std::holds_alternative<topology::ReplaceSetting>(*change) ? kReplacementTries : kTries;
     return cluster.propose(*change,
                            [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
                              const std::shared_ptr<AwaitedChange> waits = weak.lock();
@@ -120,7 +127,6 @@ void change_map(ContextOf<NodeView> context, std::vector<ChangeStep> steps,
                     .session = context.session().id(),
                     .steps = std::move(steps),
                     .then = std::move(then),
-                    .tries_left = kTries,
                     .is_replayed = context.session().policy.is_replayed});
   node.connections.clients().block(
       context.session(), 0,
@@ -143,11 +149,8 @@ void change_map(ContextOf<NodeView> context, std::vector<ChangeStep> steps,
 std::shared_ptr<void> start_map_change(NodeView& node, std::vector<ChangeStep> steps,
                                        std::function<void(const ChangeDone&)> then,
                                        ChangeDone done) {
-  auto waiter = std::make_shared<AwaitedChange>(AwaitedChange{.node = node,
-                                                              .steps = std::move(steps),
-                                                              .then = std::move(then),
-                                                              .tries_left = kTries,
-                                                              .done = std::move(done)});
+  auto waiter = std::make_shared<AwaitedChange>(AwaitedChange{
+      .node = node, .steps = std::move(steps), .then = std::move(then), .done = std::move(done)});
   go_on(waiter);
   return waiter;
 }

@@ -30,13 +30,14 @@ struct Copying {
   // Up to PSYNC; what the node asked for there.
   std::string greet() {
     source.accept();
-    const std::string handshake = request({"PING"}) +
-                                  request({"REPLCONF", "quoris", "2", "name",
-                                           node.node().runtime().node_id(), "frames", "1"}) +
-                                  request({"CLUSTER", "COUNTKEYSINSLOT", "0"}) +
-                                  request({"REPLCONF", "listening-port", "6379"}) +
-                                  request({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
-                                  request({"REPLCONF", "version", "9.2.0"});
+    const std::string handshake =
+        request({"PING"}) +
+        request({"REPLCONF", "quoris", "2", "name", node.node().runtime().node_id(), "revocations",
+                 "1", "frames", "1"}) +
+        request({"CLUSTER", "COUNTKEYSINSLOT", "0"}) +
+        request({"REPLCONF", "listening-port", "6379"}) +
+        request({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
+        request({"REPLCONF", "version", "9.2.0"});
     const std::string heard = source.heard();
     source.say(node, "+PONG\r\n-ERR what?\r\n-ERR no cluster\r\n+OK\r\n+OK\r\n-ERR what?\r\n");
     CHECK(heard == handshake + request({"HELLO"}));

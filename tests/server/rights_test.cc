@@ -327,7 +327,7 @@ TEST_CASE("start users: lines and an ACL file, and what is wrong with them", "[s
   CHECK_FALSE(give(lines, "user", {"bob"}));
   CHECK_FALSE(give(lines, "user", {"eve", "+nosuch"}));
   REQUIRE(load_users(lines, read));
-  CHECK(lines.values().users ==
+  CHECK(user_configuration(lines.values()).lines ==
         std::vector<std::string>{"user bob on resetchannels -@all +get (~a resetchannels -@all "
                                  "+set)"});
   REQUIRE(give(lines, "aclfile", {"users.acl"}));

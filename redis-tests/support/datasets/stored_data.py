@@ -11,7 +11,8 @@ log has rename mutations, `json` that of a node with JSON documents and Bloom fi
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
 `journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
 whose log has move_key mutations, `copies` the same for copy_key, `indexes` that of a node with
-search indexes, `groups` those of a cluster that has split by key groups, `release` those of a
+search indexes, `groups` those of a cluster that has split by key groups, `deletions` and
+`shared_deletions` those of a node and of a cluster with deleted users, `release` those of a
 cluster with a long Raft log that was stopped in order. It is run once for each release, and for
 each format with the last program that wrote it: what lies in tests/data stays as it is, for ever.
 An archive holds the directories and what clients found in them, as a Python literal.
@@ -44,9 +45,11 @@ KEYS = 240
 MEMBERS = 3
 DATABASES = (1, 15, 2)  # that each member writes to, besides 0
 USERS_FILE = "users.acl"
+CONFIGURED_USER = ("--user", "configured on >old")
 
 # What a program keeps besides keys, and how it tells of it.
-BESIDE = {"users": ("ACL", "LIST"), "functions": ("FUNCTION", "LIST", "WITHCODE")}
+BESIDE = {"users": ("ACL", "LIST"), "functions": ("FUNCTION", "LIST", "WITHCODE"),
+          "deleted users": ("REPLCONF", "deleted-users", 1)}
 SETTINGS = ("rebalance-rate", "repair-interval", "heal-after", "forget-after", "auto-split",
             "maxmemory-policy")
 LIBRARY = """#!lua name=kept
@@ -74,7 +77,7 @@ def fill_beside(client):
     client.call("FUNCTION", "LOAD", LIBRARY)
 
 
-def found_beside(client, names=BESIDE):
+def found_beside(client, names=("users", "functions")):
     return {name: client.call(*BESIDE[name]) for name in names}
 
 
@@ -386,6 +389,38 @@ def make_indexes(program, name):
         server.stop()
 
 
+def delete_users(client):
+    """A configured user and a commanded one are deleted, and a third is created again."""
+    fill_with_types(client, 0, KEYS // 10, "the log")
+    for name in ("commanded", "again"):
+        client.call("ACL", "SETUSER", name, "on", ">old")
+    client.call("ACL", "DELUSER", "configured", "commanded", "again")
+    client.call("ACL", "SETUSER", "again", "on", ">new")
+    return {**contents(client), **found_beside(client, ("users", "deleted users"))}
+
+
+def make_deletions(program, name):
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always", *CONFIGURED_USER)
+    try:
+        pack_killed(server, name, delete_users(server.client()))
+    finally:
+        server.stop()
+
+
+def make_shared_deletions(program, name):
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", *CONFIGURED_USER)
+    try:
+        nodes.start(MEMBERS)
+        found = delete_users(nodes.up[0].client())
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        nodes.remove()
+
+
 def fill_journal(server):
     """Writes several chunks, around a snapshot. Returns the keys and what a follower has read."""
     follower = RawFollower(server)
@@ -493,6 +528,7 @@ MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_tran
           "installation": make_installation, "unsplit": make_growable,
           "journal": make_journal, "journals": make_journals, "copies": make_copies,
           "key_moves": make_key_moves, "indexes": make_indexes, "release": make_release,
+          "deletions": make_deletions, "shared_deletions": make_shared_deletions,
           "split": functools.partial(make_growable, splits=True),
           "groups": functools.partial(make_growable, splits=True,
                                       arguments=("--key-groups", "key:2,key:3 key:*1"))}

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -98,20 +99,22 @@ void handle_acl_deluser(NodeContext& context) {
   if (std::ranges::find(names, access::User::kDefaultName) != names.end()) {
     return context.reply().error(errors::kDefaultUserStays);
   }
-  if (node.runtime.cluster() != nullptr) {
-    std::vector<std::string> known;
-    for (const std::string_view name : names) {
-      const bool is_known = node.exec.rights().find(name) != nullptr;
-      if (is_known && std::ranges::find(known, name) == known.end()) known.emplace_back(name);
-    }
-    const auto count = static_cast<int64_t>(known.size());
-    return node.map_watch->users.change(
-        context, {}, known, [count](resp::ReplyWriter& reply) { reply.integer(count); });
+  // A name without a user is recorded too, which is how a restore imports deletions.
+  std::vector<std::string> deleted;
+  std::set<std::string_view> seen;
+  int64_t count = 0;
+  for (const std::string_view name : names) {
+    if (!seen.insert(name).second) continue;
+    deleted.emplace_back(name);
+    count += node.exec.rights().find(name) != nullptr ? 1 : 0;
   }
-  const auto removed = std::ranges::count_if(names, [&](std::string_view name) {
-    return node.exec.rights().remove(name, &context.session());
-  });
-  if (store_users(context)) context.reply().integer(removed);
+  if (node.runtime.cluster() != nullptr) {
+    return node.map_watch->users.change(
+        context, {}, deleted, [count](resp::ReplyWriter& reply) { reply.integer(count); });
+  }
+  node.stored_users->note_deletion(deleted);
+  for (const std::string& name : deleted) node.exec.rights().remove(name, &context.session());
+  if (store_users(context)) context.reply().integer(count);
 }
 
 void handle_acl_getuser(NodeContext& context) {
@@ -212,13 +215,17 @@ void handle_acl_load(NodeContext& context) {
   for (const auto& [name, user] : node.exec.rights().users()) {
     if (name != access::User::kDefaultName) present.push_back(name);
   }
+  std::vector<std::string> deleted = present;
+  std::erase_if(deleted, [&users](const std::string& name) {
+    return std::ranges::contains(*users, name, &access::User::name);
+  });
   if (node.runtime.cluster() != nullptr) {
-    std::erase_if(present, [&users](const std::string& name) {
-      return std::ranges::find(*users, name, &access::User::name) != users->end();
-    });
-    return node.map_watch->users.change(context, std::move(users).value(), present, {},
-                                        record_loaded_users(node.runtime.cluster()->map(), lines));
+    return node.map_watch->users.change(
+        context, std::move(users).value(), deleted, {},
+        record_loaded_users(node.runtime.cluster()->map(), lines,
+                            node.exec.rights().rule_context().opens_channels));
   }
+  node.stored_users->note_deletion(deleted);
   // As in Redis whoever is logged in has to do so again.
   for (const std::string& name : present) {
     static_cast<void>(node.exec.rights().remove(name, &context.session()));
@@ -243,7 +250,7 @@ void handle_acl_save(NodeContext& context) {
   if (written && is_member) {
     const ChangeStep record =
         [&node, saved = node.exec.rights().lines()](const topology::ClusterMap& map) {
-          return record_saved_users(map, node.runtime.values().users, saved);
+          return record_saved_users(map, node.map_watch->users.started_with(), saved);
         };
     if (record(node.runtime.cluster()->map())) return change_map(context, {record});
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "admin/modules.h"
 #include "base/text.h"
@@ -62,6 +63,17 @@ std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
   return {};
 }
 
+// Whoever may list the users learns which ones were deleted. A backup stores them.
+void reply_deleted_users(NodeContext& context) {
+  const resp::SourceUsers users =
+      context.node().exec.rights().for_follower(context.session().bound_by);
+  if (users.lines.empty())
+    return context.reply().error(command::errors::no_command_right("acl|list"));
+  const std::vector<std::string> names = resp::deleted_users(users);
+  context.reply().array(names.size());
+  for (const std::string& name : names) context.reply().bulk(name);
+}
+
 }  // namespace
 
 void handle_replconf(NodeContext& context) {
@@ -82,6 +94,7 @@ void handle_replconf(NodeContext& context) {
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
     }
     if (command::is(name, "getack")) return;
+    if (command::is(name, "deleted-users")) return reply_deleted_users(context);
     if (command::is(name, "backup-refused")) {
       followers.note_refusing_backup();
       continue;
@@ -101,6 +114,8 @@ void handle_replconf(NodeContext& context) {
       const size_t last = context.count() - 1;
       handshake.takes_frames = last > i + 1 && command::is(context.argument(last - 1), "frames") &&
                                context.argument(last) == "1";
+      handshake.takes_revocations = last > i + 3 && context.argument(last - 2) == "1" &&
+                                    command::is(context.argument(last - 3), "revocations");
       std::string reply = handshake.identity;
       if (handshake.takes_frames) reply.replace(0, reply.find(' '), resp::kFramedIdentity);
       return context.reply().simple(reply);

@@ -571,6 +571,14 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "certificate-rejected",
      .cause = "the TLS files could not be reloaded, so the old certificates stay in use",
      .remedy = "Correct the files and send SIGHUP, before the node restarts."},
+
+    {.id = Condition::standby_users_differ,
+     .name = "standby-users-differ",
+     .severity = Severity::warning,
+     .scope = ConditionScope::cluster,
+     .cause = "the logins of this standby may differ from those of its source",
+     .remedy = "Give the default user the same password at both sites, and allow the link's user "
+               "`+acl|list`. Create or delete a user at the site that differs."},
 });
 
 }  // namespace

@@ -107,6 +107,8 @@ enum class Condition : uint8_t {
   certificate_expired,
   certificate_expiring,
   certificate_rejected,
+
+  standby_users_differ,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.

@@ -40,7 +40,7 @@ bool may_redirect_link(const ClusterMap& map) {
 
 class Adopter {
  public:
-  Adopter(const ClusterMap& map, std::span<const std::string> own_users)
+  Adopter(const ClusterMap& map, const access::UserConfiguration& own_users)
       : map_(map), own_users_(own_users) {}
 
   [[nodiscard]] Adoption decide() {
@@ -203,14 +203,14 @@ class Adopter {
   }
 
   const ClusterMap& map_;
-  std::span<const std::string> own_users_;
+  const access::UserConfiguration& own_users_;
   std::vector<Declarer> declarers_;
   Adopted adopted_;
 };
 
 }  // namespace
 
-Adoption next_adoption(const ClusterMap& map, std::span<const std::string> own_users) {
+Adoption next_adoption(const ClusterMap& map, const access::UserConfiguration& own_users) {
   const bool has_room = map.settings.size() + 3 <= topology::kSettingsMax;  // note, value, record
   if (!has_room || !map.is_founded()) return {};
   return Adopter(map, own_users).decide();

@@ -2,11 +2,11 @@
 // Pure.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "access/user_edits.h"
 #include "cluster/topology/declarations.h"
 
 namespace quoris::server {
@@ -21,7 +21,7 @@ struct Adoption {
 // Returns the leader's next adoption or step of the migration, which has no changes if none is due.
 // `own_users` are the ACL lines that the leader was started with.
 [[nodiscard]] Adoption next_adoption(const topology::ClusterMap& map,
-                                     std::span<const std::string> own_users);
+                                     const access::UserConfiguration& own_users);
 
 // Returns why the members' agreement is not enough for this declaration, or an empty string.
 // REQUIRES: it differs from the value in force.

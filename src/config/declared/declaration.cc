@@ -13,6 +13,7 @@
 #include "config/declared/configured_users.h"
 #include "config/declared/overrides.h"
 #include "config/map_settings.h"
+#include "config/start_users.h"
 #include "server/runtime/source_setting.h"
 
 namespace quoris::server {
@@ -26,7 +27,8 @@ std::optional<std::string> value_to_declare(const SettingRow& row, const Setting
   const SettingValues& values = settings.values();
   const DeclaredKind kind = declared_kind(row);
   if (kind == DeclaredKind::users) {
-    return values.users.empty() ? std::nullopt : std::optional(hash_of_users(values.users));
+    if (values.users.empty()) return std::nullopt;
+    return hash_of_users(user_configuration(values).lines);
   }
   if (!settings.is_given(row.name)) return std::nullopt;
   if (kind == DeclaredKind::local && !can_be_cluster_wide(row)) return std::nullopt;
@@ -89,7 +91,8 @@ topology::Declaration declaration_to_announce(const Settings& settings) {
 }
 
 std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, bool has_data) {
-  std::vector<topology::Setting> found = first_configured_users(settings.values().users);
+  std::vector<topology::Setting> found =
+      first_configured_users(user_configuration(settings.values()));
   topology::Adopted adopted;
   for (topology::Setting& declared : declaration_to_announce(settings)) {
     const DeclaredKind kind = declared_kind(*find_setting(declared.name));

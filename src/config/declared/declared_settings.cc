@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "config/declared/declaration.h"
 #include "config/map_users.h"
+#include "config/start_users.h"
 #include "server/settings/client_port.h"
 #include "view/node_view.h"
 
@@ -21,6 +22,7 @@ DeclaredSettings::DeclaredSettings(NodeView& node, member::Member& cluster)
       cluster_(cluster),
       declaration_(full_declaration(node.runtime.settings())),
       announced_(declaration_to_announce(node.runtime.settings())),
+      users_(user_configuration(node.runtime.values())),
       password_(node.runtime.values().requirepass) {}
 
 void DeclaredSettings::refresh() {
@@ -30,8 +32,7 @@ void DeclaredSettings::refresh() {
   // A map from before this start may have outdated values.
   if (self == nullptr || self->boot != cluster_.boot()) return;
   compared_ = map.version;
-  std::vector<SettingDifference> found =
-      find_differences(map, *self, declaration_, runtime_.values().users);
+  std::vector<SettingDifference> found = find_differences(map, *self, declaration_, users_);
   std::vector<std::string_view> pending;
   std::vector<std::string_view> overridden;
   for (const SettingDifference& difference : found) {
@@ -80,7 +81,7 @@ void DeclaredSettings::tick() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == decided_ || map.version != compared_ || !adoption_.changes.empty()) return;
   if (cluster_.leader() != cluster_.number() || runtime_.is_stopping()) return;
-  Adoption due = next_adoption(map, runtime_.values().users);
+  Adoption due = next_adoption(map, users_);
   if (due.changes.empty()) {
     decided_ = map.version;
   } else if (cluster_.has_lease() && runtime_.env().clock.monotonic_ns() >= retry_due_ns_) {

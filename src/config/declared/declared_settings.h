@@ -38,6 +38,7 @@ class DeclaredSettings {
   member::Member& cluster_;
   const topology::Declaration declaration_;
   const topology::Declaration announced_;
+  const access::UserConfiguration users_;
   std::string password_;  // `requirepass`, as last announced
   std::vector<SettingDifference> differences_;
   std::string differing_passwords_;

@@ -27,7 +27,7 @@ class DifferenceFinder {
   using Found = std::optional<SettingDifference>;
 
   DifferenceFinder(const ClusterMap& map, const topology::Member& self,
-                   std::span<const std::string> users)
+                   const access::UserConfiguration& users)
       : map_(map), self_(self), users_(users), adopted_(topology::adopted_in(map)) {}
 
   [[nodiscard]] Found find(const Setting& declared) const {
@@ -100,11 +100,11 @@ class DifferenceFinder {
     if (const access::UserEdit edit = pending_user_edit(map_, users_); !edit.empty()) {
       return SettingDifference{
           .text = fmt::format("configured ACL users: {} change and {} are deleted once all members "
-                              "have these users and this release, if they fit a cluster's limits",
+                              "have these users, if they fit a cluster's limits",
                               edit.lines.size(), edit.removed.size()),
           .is_pending = true};
     }
-    const UserComparison users = compare_users(map_, users_);
+    const UserComparison users = compare_users(map_, users_.lines);
     if (users.differing == 0 && users.undeclared == 0) return std::nullopt;
     return SettingDifference{
         .text = fmt::format("configured ACL users: the cluster's users apply ({} different or "
@@ -114,7 +114,7 @@ class DifferenceFinder {
 
   const ClusterMap& map_;
   const topology::Member& self_;
-  std::span<const std::string> users_;
+  const access::UserConfiguration& users_;
   std::optional<topology::Adopted> adopted_;
 };
 
@@ -122,7 +122,7 @@ class DifferenceFinder {
 
 std::vector<SettingDifference> find_differences(const ClusterMap& map, const topology::Member& self,
                                                 const topology::Declaration& declaration,
-                                                std::span<const std::string> users) {
+                                                const access::UserConfiguration& users) {
   const DifferenceFinder finder(map, self, users);
   std::vector<SettingDifference> differences;
   for (const Setting& declared : declaration) {

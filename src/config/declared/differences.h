@@ -1,10 +1,10 @@
 // The differences between the nodes' declarations and what is in force in their cluster. Pure.
 #pragma once
 
-#include <span>
 #include <string>
 #include <vector>
 
+#include "access/user_edits.h"
 #include "cluster/topology/declarations.h"
 
 namespace quoris::server {
@@ -19,7 +19,7 @@ struct SettingDifference {
 // `users` are the ACL lines that `self` was started with.
 [[nodiscard]] std::vector<SettingDifference> find_differences(
     const topology::ClusterMap& map, const topology::Member& self,
-    const topology::Declaration& declaration, std::span<const std::string> users);
+    const topology::Declaration& declaration, const access::UserConfiguration& users);
 
 // Describes the adopted values, other than defaults, that are in force though no member declares
 // their setting any more. Empty if there are none.

@@ -98,7 +98,7 @@ struct SettingValues {
   int64_t acllog_max_len = 128;
   ChannelDefault acl_pubsub_default = ChannelDefault::resetchannels;
   std::vector<std::vector<std::string>> user_lines;  // `user`: a name and its rules
-  std::vector<std::string> users;                    // of the start (admin/start_users.h)
+  std::vector<std::string> users;                    // of the start (config/start_users.h)
   // rename-command: a command's own name, and what clients call it; empty: nobody can.
   std::vector<std::pair<std::string, std::string>> renamed_commands;
   int64_t tls_port = 0;  // 0: none

@@ -255,7 +255,9 @@ void Follower::send_users() {
   const member::Member* const cluster = parts_.runtime.cluster();
   if (is_closing() || (cluster != nullptr && !cluster->has_lease())) return;
   sent_users_ = version;
-  session_.out().append(resp::users_frame(parts_.rights.for_follower(session_.bound_by)));
+  resp::SourceUsers users = parts_.rights.for_follower(session_.bound_by);
+  if (!handshake_.takes_revocations) users.revocations.reset();
+  session_.out().append(resp::users_frame(users));
   parts_.connections.replies().mark(session_);
 }
 

@@ -42,6 +42,7 @@ struct FollowerHandshake {
   bool knows_missing_line = false;  // +MISSING may precede a snapshot
   bool takes_frames = false;        // resp/link_frames.h
   bool wants_only_functions = false;
+  bool takes_revocations = false;
   std::optional<rdb::Dialect> own_dialect = {};   // as far as its version or capabilities tell
   std::optional<rdb::Dialect> file_dialect = {};  // that it asks for with SYNC
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends

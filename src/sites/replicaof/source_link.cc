@@ -96,8 +96,8 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
-  greetings_.push_back(
-      {"REPLCONF", "quoris", "2", "name", name_for_source(runtime), "frames", "1"});
+  greetings_.push_back({"REPLCONF", "quoris", "2", "name", name_for_source(runtime), "revocations",
+                        "1", "frames", "1"});
   // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(

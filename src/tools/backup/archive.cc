@@ -31,6 +31,7 @@ struct TextList {
 constexpr auto kTextLists = std::to_array<TextList>({
     {.name = "library", .field = &Manifest::libraries},
     {.name = "user", .field = &Manifest::users},
+    {.name = "deleted-user", .field = &Manifest::deleted_users},
     {.name = "setting", .field = &Manifest::settings},
     {.name = "missing-data", .field = &Manifest::missing_data},
 });

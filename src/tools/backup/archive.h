@@ -38,11 +38,12 @@ using Spooler = std::function<Result<TemporaryFile>(const Producer&)>;
 struct Manifest {
   uint64_t began_s = 0;  // Unix time
   uint64_t keys = 0;
-  std::set<DbIndex> databases = {};            // those with keys
-  std::vector<std::string> libraries = {};     // their code
-  std::vector<std::string> users = {};         // lines of ACL LIST; empty after --data-only
-  std::vector<std::string> settings = {};      // "NAME VALUE"
-  std::vector<std::string> missing_data = {};  // what the source, a standby, had skipped
+  std::set<DbIndex> databases = {};             // those with keys
+  std::vector<std::string> libraries = {};      // their code
+  std::vector<std::string> users = {};          // lines of ACL LIST; empty after --data-only
+  std::vector<std::string> deleted_users = {};  // names, the oldest first
+  std::vector<std::string> settings = {};       // "NAME VALUE"
+  std::vector<std::string> missing_data = {};   // what the source, a standby, had skipped
   // For the base of a continuous backup: where the replication stream goes on.
   uint64_t stream_offset = 0;
   uint64_t stream_database = 0;

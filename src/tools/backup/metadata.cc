@@ -4,7 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
+#include <vector>
 
+#include "base/join_strings.h"
+#include "base/text.h"
 #include "resp/refusals.h"
 #include "search/query_settings.h"
 #include "tools/common/replies.h"
@@ -17,6 +21,62 @@ std::string_view take_word(std::string_view& line) {
   const std::string_view word = line.substr(0, line.find(' '));
   line.remove_prefix(std::min(word.size() + 1, line.size()));
   return word;
+}
+
+std::string name_of_listed_user(std::string_view line) {
+  take_word(line);
+  return std::string(take_word(line));
+}
+
+// Returns none if the server keeps no deletions, as Redis does.
+Result<std::vector<std::string>> read_deleted_users(Client& server) {
+  const Result<resp::Value> reply = server.call({"REPLCONF", "deleted-users", "1"});
+  if (!reply) return reply.error();
+  std::vector<std::string> names;
+  for (const resp::Value& name : reply->items) names.push_back(name.text);
+  if (!resp::error_in(*reply).starts_with("NOPERM")) return names;
+  const Result<resp::Value> info = server.call({"INFO", "server"});
+  if (info && !info_field(*info, "redis_version").empty() &&
+      info_field(*info, "quoris_version").empty()) {
+    return names;
+  }
+  return Error{Errc::invalid_argument, "REPLCONF deleted-users: " + reply->text};
+}
+
+void print_users(const LineSink& print, std::string_view text, std::vector<std::string> names) {
+  for (std::string& name : names) name = quote_for_display(name);
+  if (!names.empty()) print(fmt::format("{}: {}", text, join_strings(names, ", ")));
+}
+
+// Also passes on the deletions of users that the target lacks, so that its own backups have them.
+Status write_deletions(Client& server, const Manifest& manifest, const resp::Value& present,
+                       std::string_view own_name, const LineSink& print) {
+  if (manifest.deleted_users.empty()) return ok();
+  const Result<resp::Value> link = server.call({"CONFIG", "GET", "masteruser"});
+  if (!link) return link.error();
+  const std::string link_user = field_of(*link, "masteruser").text;
+  std::vector<std::string_view> words{"ACL", "DELUSER"};
+  std::vector<std::string> deleted;
+  std::vector<std::string> spared;
+  for (const std::string& name : manifest.deleted_users) {
+    const bool is_spared =
+        name == "default" || name == own_name || (!name.empty() && name == link_user);
+    if (!is_spared) words.push_back(name);
+    const auto has_name = [&name](const resp::Value& user) {
+      return name_of_listed_user(user.text) == name;
+    };
+    if (std::ranges::any_of(present.items, has_name))
+      (is_spared ? spared : deleted).push_back(name);
+  }
+  if (words.size() > 2) {
+    const Result<resp::Value> reply = server.call(words);
+    if (!reply) return reply.error();
+    if (!resp::error_in(*reply).empty())
+      return Error{Errc::invalid_argument, "ACL DELUSER: " + reply->text};
+  }
+  print_users(print, "deleted, as at the backup's source", deleted);
+  print_users(print, "WARNING: deleted at the source, but kept for this login or the link", spared);
+  return ok();
 }
 
 // `line` is "user NAME RULE...". The server joins the words of a selector again.
@@ -66,6 +126,9 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
   const Result<resp::Value> users = server.query({"ACL", "LIST"});
   if (!users) return users.error();
   for (const resp::Value& user : users->items) manifest.users.push_back(user.text);
+  Result<std::vector<std::string>> deleted = read_deleted_users(server);
+  if (!deleted) return deleted.error();
+  manifest.deleted_users = std::move(deleted).value();
   const Result<resp::Value> config = read_cluster_config(server);
   if (!config) return config.error();
   std::map<std::string, std::string> values;
@@ -103,12 +166,27 @@ Status write_settings(Client& server, const Manifest& manifest) {
   return ok();
 }
 
-Status write_users(Client& server, const Manifest& manifest, std::string_view own_name) {
+Status write_users(Client& server, const Manifest& manifest, std::string_view own_name,
+                   const LineSink& print) {
   const Result<resp::Value> present = server.query({"ACL", "LIST"});
   if (!present) return present.error();
+  const Result<std::vector<std::string>> deleted_here = read_deleted_users(server);
+  if (!deleted_here) return deleted_here.error();
+  if (Status done = write_deletions(server, manifest, *present, own_name, print); !done)
+    return done;
+  std::vector<std::string> lines;
+  std::vector<std::string> left_out;
+  for (const std::string& line : manifest.users) {
+    std::string name = name_of_listed_user(line);
+    if (std::ranges::contains(*deleted_here, name) ||
+        std::ranges::contains(manifest.deleted_users, name)) {
+      left_out.push_back(std::move(name));
+    } else {
+      lines.push_back(line);
+    }
+  }
   // The connection's own user comes last, because it may lose the permission to go on.
   const std::string own = fmt::format("user {} ", own_name);
-  std::vector<std::string> lines = manifest.users;
   std::stable_partition(lines.begin(), lines.end(),
                         [&own](const std::string& line) { return !line.starts_with(own); });
   for (const std::string& line : lines) {
@@ -116,6 +194,8 @@ Status write_users(Client& server, const Manifest& manifest, std::string_view ow
     if (std::ranges::count(present->items, line, &resp::Value::text) > 0) continue;
     if (Status written = write_user(server, line, *present); !written) return written;
   }
+  print_users(print, "left out, because they were deleted since", left_out);
+  print("restored " + counted(lines.size(), "user"));
   return ok();
 }
 

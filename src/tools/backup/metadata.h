@@ -19,8 +19,10 @@ namespace quoris::tools {
 
 [[nodiscard]] Status write_settings(Client& server, const Manifest& manifest);
 
-// Replaces users of the same name, and keeps the others. `own_name` is the user of the connection.
+// Replaces users of the same name, deletes those that the backup has as deleted, and keeps the
+// others. A user that was deleted at the target stays deleted. `own_name` is the user of the
+// connection. Prints what it has done.
 [[nodiscard]] Status write_users(Client& server, const Manifest& manifest,
-                                 std::string_view own_name);
+                                 std::string_view own_name, const LineSink& print);
 
 }  // namespace quoris::tools

@@ -182,8 +182,8 @@ class BackupFollower {
     const bool is_for_stream = stream_ == nullptr;
     const bool wants_users = is_for_stream && !options_.is_data_only;
     // Other servers may refuse these without harm.
-    const auto quoris = connection.ask(
-        {"REPLCONF", "quoris", "1", "name", options_.directory, "frames", wants_users ? "1" : "0"});
+    const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory,
+                                        "revocations", "1", "frames", wants_users ? "1" : "0"});
     if (is_for_stream) frames_.reset();
     if (quoris && quoris->text.starts_with(resp::kFramedIdentity)) frames_.emplace();
     if (quoris && !quoris->text.starts_with("QUORIS"))
@@ -271,7 +271,8 @@ class BackupFollower {
     }
     // The entry must not name an offset that a crash takes back.
     if (check_disk(journal_->sync()))
-      check_disk(users_.record(catalog_, history, journal_->end(), lines));
+      check_disk(
+          users_.record(catalog_, history, journal_->end(), lines, resp::deleted_users(users)));
   }
 
   // The source hears only of durable bytes.

@@ -46,8 +46,8 @@ Status replay_journal(const Reader& reader, const RecoveryPoint& point, importin
 }
 
 // A change at the point's offset came after its mark, but before the next command.
-Result<std::vector<std::string>> users_at(const Reader& reader, const RecoveryPoint& point,
-                                          const restore::Options& options, const Archive& base) {
+Result<Manifest> users_at(const Reader& reader, const RecoveryPoint& point,
+                          const restore::Options& options, const Archive& base) {
   UsersLog log;
   if (const Status read = options.restores_users ? reader.load_users(point.base, log) : ok();
       !read) {
@@ -57,8 +57,10 @@ Result<std::vector<std::string>> users_at(const Reader& reader, const RecoveryPo
   uint64_t end = UINT64_MAX;
   if (options.until) end = point.offset;
   if (options.is_before_flush) end = point.offset + 1;
-  return log.users_before(reader.catalog.bases[point.base].history, end)
-      .value_or(base.manifest().users);
+  Manifest manifest{.users = log.users_before(reader.catalog.bases[point.base].history, end)
+                                 .value_or(base.manifest().users)};
+  manifest.deleted_users = log.deleted_users(manifest.users, base.manifest().deleted_users);
+  return manifest;
 }
 
 }  // namespace
@@ -69,7 +71,7 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
   if (!point) return point.error();
   const Result<Archive> archive = reader.open_base(point->base);
   if (!archive) return archive.error();
-  const Result<std::vector<std::string>> users = users_at(reader, *point, options, *archive);
+  const Result<Manifest> users = users_at(reader, *point, options, *archive);
   if (!users) return users.error();
   // Shared, because a KeySource must be copyable.
   const std::shared_ptr<store::Store> store = importing::make_store(rng);
@@ -91,7 +93,9 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
                  restore::format_time(reader.catalog.bases[point->base].time_ms) +
                  ": repeat any later CONFIG SET");
   }
-  Manifest manifest{.users = *users, .settings = archive->manifest().settings};
+  Manifest manifest{.users = users->users,
+                    .deleted_users = users->deleted_users,
+                    .settings = archive->manifest().settings};
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
   manifest.catalog = store::stored_catalog(*store, false).bytes;
   for (const DbIndex db : store->created()) {

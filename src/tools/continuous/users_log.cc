@@ -72,8 +72,24 @@ std::optional<std::vector<std::string>> UsersLog::users_before(uint64_t history,
   return lines;
 }
 
+std::vector<std::string> UsersLog::deleted_users(std::span<const std::string> lines,
+                                                 std::vector<std::string> earlier) const {
+  std::vector<std::string> names = std::move(earlier);
+  std::set<std::string> known(names.begin(), names.end());
+  std::map<std::string, bool> is_deleted_last;
+  for (const Entry& entry : entries_) {
+    is_deleted_last[entry.name] = entry.line.empty();
+    if (entry.line.empty() && known.insert(entry.name).second) names.push_back(entry.name);
+  }
+  const auto users = lines_by_name(lines);
+  std::erase_if(names, [&](const std::string& name) {
+    return users.contains(name) && !is_deleted_last[name];
+  });
+  return names;
+}
+
 Status UsersLog::record(const Catalog& catalog, uint64_t history, uint64_t offset,
-                        std::span<const std::string> lines) {
+                        std::span<const std::string> lines, std::span<const std::string> deleted) {
   const size_t count = entries_.size();
   auto before =
       lines_by_name(users_before(history, UINT64_MAX).value_or(std::vector<std::string>()));
@@ -84,6 +100,14 @@ Status UsersLog::record(const Catalog& catalog, uint64_t history, uint64_t offse
   }
   for (const auto& [name, line] : before) {
     entries_.push_back({.history = history, .offset = offset, .name = name});
+  }
+  std::set<std::string> logged;
+  for (const Entry& entry : entries_) {
+    if (entry.history == history) logged.insert(entry.name);
+  }
+  for (const std::string& name : deleted) {
+    if (!logged.contains(name))
+      entries_.push_back({.history = history, .offset = offset, .name = name});
   }
   if (entries_.size() == count) return ok();
   if (!catalog.bases.empty()) prune(catalog.bases.front());

@@ -29,9 +29,16 @@ class UsersLog {
   [[nodiscard]] std::optional<std::vector<std::string>> users_before(uint64_t history,
                                                                      uint64_t end) const;
 
-  // Records durably that these are the users at this offset. Drops the entries that no base needs.
+  // Returns the users that a restore of `lines` must delete: those that were deleted by then, and
+  // those that are deleted at the end of the log. `earlier` are the deletions of the base.
+  [[nodiscard]] std::vector<std::string> deleted_users(std::span<const std::string> lines,
+                                                       std::vector<std::string> earlier) const;
+
+  // Records durably that these are the users at this offset, and that the names in `deleted` are
+  // deleted. Drops the entries that no base needs.
   [[nodiscard]] Status record(const Catalog& catalog, uint64_t history, uint64_t offset,
-                              std::span<const std::string> lines);
+                              std::span<const std::string> lines,
+                              std::span<const std::string> deleted = {});
 
  private:
   struct Entry {

@@ -49,9 +49,7 @@ Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
   }
   if (options.restores_users) {
     const std::string& user = options.filler.target.client.user;
-    Status written = write_users(server, manifest, user.empty() ? "default" : user);
-    if (!written) return written;
-    print("restored " + counted(manifest.users.size(), "user"));
+    return write_users(server, manifest, user.empty() ? "default" : user, print);
   }
   return ok();
 }

@@ -47,6 +47,10 @@ Settings settings_of(const Flags& flags) {
   return settings;
 }
 
+access::UserConfiguration users_of(const Flags& flags) {
+  return user_configuration(settings_of(flags).values());
+}
+
 enum class Origin : uint8_t { empty, with_data, older_release };
 
 // Three members with one partition, which can split.
@@ -80,9 +84,9 @@ class DeclaringCluster : public topology::testing::TestCluster {
 
   // Member 1 is the leader.
   void lead() {
-    const Settings own = settings_of(flags_[1]);
+    const access::UserConfiguration own = users_of(flags_[1]);
     for (int round = 0; round < 20; ++round) {
-      for (const auto& change : next_adoption(map, own.values().users).changes) must(change);
+      for (const auto& change : next_adoption(map, own).changes) must(change);
     }
   }
 
@@ -121,8 +125,13 @@ class DeclaringCluster : public topology::testing::TestCluster {
   }
 
   void set_user(const std::string& line) {
-    put(users_to_found_with(settings_of({{"user", line}}).values().users));
+    put(users_to_found_with(users_of({{"user", line}}).lines));
     lead();
+  }
+
+  // Removes the user as a release before 0.8.0 did, which stored no deletion.
+  void remove_user(const std::string& name) {
+    for (const auto& change : settings_for(map, {.removed = {name}})) must(change);
   }
 
   [[nodiscard]] std::string value(std::string_view name) const {
@@ -146,8 +155,8 @@ class DeclaringCluster : public topology::testing::TestCluster {
   // Returns member 1's worst condition.
   [[nodiscard]] std::string condition() const {
     const Settings own = settings_of(flags_.at(1));
-    const auto found =
-        find_differences(map, map.members.front(), full_declaration(own), own.values().users);
+    const auto found = find_differences(map, map.members.front(), full_declaration(own),
+                                        user_configuration(own.values()));
     if (found.empty()) return "none";
     return std::ranges::any_of(found, &SettingDifference::is_pending) ? "pending" : "overridden";
   }
@@ -303,7 +312,7 @@ TEST_CASE("declared: edited users change once all members have them", "[server]"
   cluster.set_state(NodeNumber{3}, MemberState::down);
   cluster.start(1, edited);
   cluster.start(2, edited);
-  CHECK(cluster.users_with("a") == "app commanded former");
+  CHECK(cluster.users_with("a") == "added app commanded former");
   CHECK(cluster.condition() == "pending");
   cluster.start(3, edited);
   CHECK(cluster.users_with("a") == "added commanded");
@@ -312,7 +321,55 @@ TEST_CASE("declared: edited users change once all members have them", "[server]"
   cluster.roll({});
   CHECK(cluster.users_with("a") == "commanded");
   CHECK(cluster.users_with("b").empty());
+  CHECK(deletions_in(cluster.map).size() == 3);
   CHECK(next_adoption(cluster.map, {}).changes.empty());
+}
+
+TEST_CASE("declared: a new user needs no dead member, and leaves with its line", "[server]") {
+  fails_with("users: a new one waits for a dead member");
+  const Flags first{{"user", "app on >a"}};
+  const Flags edited{{"user", "app on >b;admin on >b"}};
+  DeclaringCluster cluster(first);
+  cluster.set_state(NodeNumber{3}, MemberState::down);
+  cluster.start(1, edited);
+  CHECK(cluster.users_with("b").empty());
+  cluster.start(2, edited);
+  CHECK(cluster.users_with("b") == "admin");
+  CHECK(next_adoption(cluster.map, users_of(edited)).changes.empty());
+  cluster.roll(first);
+  CHECK(cluster.users_with("b").empty());
+}
+
+TEST_CASE("declared: another channel default undoes no command", "[server]") {
+  fails_with("users: another channel default edits all lines");
+  Flags flags{{"user", "app on >a (~k +get);gone on >a;plain on >p"}};
+  DeclaringCluster cluster(flags);
+  cluster.set_user("app on >b");
+  cluster.remove_user("gone");
+  flags["acl-pubsub-default"] = "allchannels";
+  cluster.roll(flags);
+  CHECK(cluster.users_with("a").empty());
+  CHECK(std::ranges::contains(user_lines_in(cluster.map), users_of(flags).lines[2]));
+  // This edit gives the line the form that it had with the earlier default.
+  flags["user"] = "app on >a resetchannels (~k resetchannels +get);gone on >a;plain on >p";
+  cluster.roll(flags);
+  CHECK(cluster.users_with("a") == "app");
+}
+
+TEST_CASE("declared: only an edit after a deletion adds the user again", "[server]") {
+  fails_with("users: an edit from before a deletion undoes it");
+  const Flags first{{"user", "app on >a"}};
+  DeclaringCluster cluster(first);
+  cluster.start(3, {{"user", "app on >b"}});
+  const std::array names{std::string("app")};
+  if (const auto change = record_earlier_edits(cluster.map, users_of(first), names, {}))
+    cluster.must(*change);
+  cluster.remove_user("app");
+  cluster.roll({{"user", "app on >b"}});
+  CHECK(cluster.users_with("b").empty());
+  CHECK(deletion_count(deletions_in(cluster.map), "app") == 1);
+  cluster.roll({{"user", "app on >c"}});
+  CHECK(cluster.users_with("c") == "app");
 }
 
 TEST_CASE("declared: an edit of one user undoes no command about another", "[server]") {
@@ -327,8 +384,8 @@ TEST_CASE("declared: users outlast the only member that was configured with them
   fails_with("users: they leave with the only member that declared them");
   DeclaringCluster cluster;
   const Flags flags{{"user", "app on >a"}};
-  cluster.put(users_to_found_with(settings_of(flags).values().users));
-  cluster.put(first_configured_users(settings_of(flags).values().users));
+  cluster.put(users_to_found_with(users_of(flags).lines));
+  cluster.put(first_configured_users(users_of(flags)));
   cluster.start(3, flags);
   cluster.lose(3);
   CHECK(cluster.users_with("a") == "app");
@@ -408,25 +465,24 @@ TEST_CASE("declared: a withdrawn value stays, and is reported until it is confir
 }
 
 TEST_CASE("declared: an upgrade deletes withdrawn users, and undoes no command", "[server]") {
-  // Release 0.6.0 has adopted a file without `former`, and a command has changed `app` since.
-  const Settings last = settings_of({{"user", "app on >a"}});
+  fails_with("users: an upgrade applies all lines");
+  // Release 0.6.0 has adopted an earlier file. Commands have changed `app` and deleted `gone`.
   DeclaringCluster cluster;
-  cluster.map.members.back().program = "0.6.0";
-  cluster.put({first_setting(topology::kConfiguredUsersSetting,
-                             access::tag_of("app") + access::tag_of("former"))});
-  cluster.must(topology::record_adopted(cluster.map,
-                                        {.values = {{"user", hash_of_users(last.values().users)}}})
-                   .value());
-  cluster.set_user("app on >b;former on >b");
-  const Flags flags{{"user", GENERATE("app on >a", "app on >a;added on >a")}};
-  cluster.roll(flags);
-  CHECK(cluster.users_with("b") == "app former");
-  CHECK(pending_user_edit(cluster.map, settings_of(flags).values().users).removed ==
+  cluster.put(
+      {first_setting(topology::kConfiguredUsersSetting,
+                     access::tag_of("app") + access::tag_of("former") + access::tag_of("gone"))});
+  cluster.must(topology::record_adopted(cluster.map, {.values = {{"user", "earlier"}}}).value());
+  cluster.put(users_to_found_with(users_of({{"user", "app on >b;former on >b"}}).lines));
+  const Flags flags{{"user", "app on >a;gone on >a"}};
+  for (uint16_t number = 1; number <= 3; ++number) cluster.announce(number, flags);
+  CHECK(pending_user_edit(cluster.map, users_of(flags)).removed ==
         std::vector<std::string>{"former"});
-  cluster.map.members.back().program = cluster.map.members.front().program;
   cluster.lead();
   CHECK(cluster.users_with("b") == "app");
-  CHECK(cluster.users_with("a") == (flags.at("user").ends_with("added on >a") ? "added" : ""));
+  CHECK(cluster.users_with("a").empty());
+  CHECK(deletion_count(deletions_in(cluster.map), "gone") == 1);
+  cluster.roll({{"user", "app on >a;gone on >a;added on >a"}});
+  CHECK(cluster.users_with("a") == "added");
 }
 
 TEST_CASE("declared: one member's password ends with that member, or by resetpass", "[server]") {

@@ -4,11 +4,14 @@
 #include <algorithm>
 #include <array>
 #include <catch2/catch.hpp>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "base/conditions/table.h"
+#include "cluster/raft/raft_storage.h"
 #include "cluster/topology/operator_settings.h"
+#include "tests/fails_with.h"
 #include "tests/server/cluster/inline_client.h"
 
 namespace quoris::server::map_users_test {
@@ -30,6 +33,33 @@ TEST_CASE("users of a cluster are on every node, also on one that comes back", "
   members.run(1'000);
   CHECK(members.ask(0, {"ACL", "GETUSER", "carol"}) == "$-1\r\n");
   CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", "+nosuch"}), "-ERR Error in ACL SETUSER"));
+}
+
+TEST_CASE("users of a cluster: a revocation is on all disks at its reply", "[server][rights]") {
+  fails_with("users: a revocation is acknowledged before it is on disk");
+  ThreeMembers members;
+  REQUIRE(members.ask(0, {"ACL", "SETUSER", "bob", "on", ">secret"}) == "+OK\r\n");
+  const auto check_disks = [&members] {
+    for (const size_t index : {0, 1, 2}) {
+      CHECK(members.world.control(index).storage()->durable_commit() >=
+            members.world.node(0).member().map().version);
+    }
+  };
+  members.run(3'000);
+  CHECK(members.ask(0, {"ACL", "SETUSER", "bob", "resetpass"}) == "+OK\r\n");
+  check_disks();
+  CHECK(members.ask(0, {"ACL", "DELUSER", "bob"}) == ":1\r\n");
+  check_disks();
+}
+
+TEST_CASE("users of a cluster: concurrent deletions are all stored", "[server][rights]") {
+  ThreeMembers members;
+  std::deque<InlineClient> clients;
+  for (size_t i = 0; i < 12; ++i) clients.emplace_back(members, i % 3);
+  for (size_t i = 0; i < clients.size(); ++i) clients[i].send("ACL DELUSER u" + std::to_string(i));
+  members.run(2'000);
+  for (InlineClient& client : clients) CHECK(client.received() == ":0");
+  CHECK(deletions_in(members.world.node(0).member().map()).size() == clients.size());
 }
 
 TEST_CASE("users of a cluster: rates and levels are on every node", "[server][rights]") {

@@ -107,7 +107,7 @@ TEST_CASE("rewrite: random users are read back the same, also from an ACL file",
     CAPTURE(seed, line, text);
     Settings restarted = start_with(text);
     REQUIRE(load_users(restarted, {}));
-    REQUIRE(restarted.values().users == std::vector{line});
+    REQUIRE(user_configuration(restarted.values()).lines == std::vector{line});
     const auto from_file = access::user_of_line(line + "\n", context);
     REQUIRE(from_file);
     REQUIRE(access::line_of(*from_file) == line);

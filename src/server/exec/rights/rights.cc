@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "access/user_lines.h"
+#include "base/field_codec.h"
 #include "command/errors.h"
 #include "resp/link_frames.h"
 #include "server/connection/connections.h"
@@ -22,6 +23,13 @@ using access::Denial;
 using access::User;
 
 namespace {
+
+struct UserRecords {
+  std::string carried{};
+  resp::Revocations revocations{};
+
+  static constexpr FieldList<&UserRecords::carried, &UserRecords::revocations> kFields{};
+};
 
 std::string_view name_of_denial(Denial denial) {
   if (denial == Denial::key) return "key";
@@ -82,6 +90,7 @@ Rights::Rights(Runtime& runtime, Connections& connections, Exec& exec)
       connections_(connections),
       exec_(exec),
       nobody_("", rule_context()),
+      records_(encode_fields(UserRecords())),
       rates_(runtime, exec) {
   auto user = std::make_unique<User>(User::make_default(rule_context()));
   default_ = user.get();
@@ -298,15 +307,31 @@ std::vector<std::string> Rights::lines() const {
 }
 
 resp::SourceUsers Rights::for_follower(const User* bound_by) const {
-  resp::SourceUsers users{.carried = carried_};
+  resp::SourceUsers users{.carried = carried()};
   for (const auto& [name, user] : users_) users.names.push_back(name);
-  if (may_run(bound_by, std::to_array<std::string_view>({"ACL", "LIST"}))) users.lines = lines();
+  resp::Revocations revoked = revocations();
+  if (may_run(bound_by, std::to_array<std::string_view>({"ACL", "LIST"}))) {
+    users.lines = lines();
+  } else {
+    revoked.shared_password.clear();  // it would let the follower guess the password offline
+  }
+  users.revocations = std::move(revoked);
   return users;
 }
 
-void Rights::set_carried(std::string_view tags) {
-  if (carried_ == tags) return;
-  carried_ = tags;
+std::string Rights::carried() const {
+  return decode_fields<UserRecords>(records_).value_or(UserRecords()).carried;
+}
+
+resp::Revocations Rights::revocations() const {
+  return decode_fields<UserRecords>(records_).value_or(UserRecords()).revocations;
+}
+
+void Rights::set_records(std::string_view carried, const resp::Revocations& revocations) {
+  std::string records =
+      encode_fields(UserRecords{.carried = std::string(carried), .revocations = revocations});
+  if (records_ == records) return;
+  records_ = std::move(records);
   ++version_;
 }
 

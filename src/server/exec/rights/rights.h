@@ -23,8 +23,9 @@
 #include "server/exec/rights/rate_limits.h"
 
 namespace quoris::resp {
+struct Revocations;
 struct SourceUsers;
-}
+}  // namespace quoris::resp
 
 namespace quoris::server {
 
@@ -114,11 +115,11 @@ class Rights {
   [[nodiscard]] resp::SourceUsers for_follower(const access::User* bound_by) const;
 
   // The tags of the users that came from a source (config/carried_users.h).
-  [[nodiscard]] const std::string& carried() const { return carried_; }
+  [[nodiscard]] std::string carried() const;
+  [[nodiscard]] resp::Revocations revocations() const;
+  void set_records(std::string_view carried, const resp::Revocations& revocations);
 
-  void set_carried(std::string_view tags);
-
-  // Grows with each change of a user, or of those tags.
+  // Grows with each change of a user, or of those two records.
   [[nodiscard]] uint64_t version() const { return version_; }
 
   // Null: there is none.
@@ -169,7 +170,7 @@ class Rights {
   access::User* default_;  // one of them
   access::User nobody_;
   std::string password_;  // `requirepass`, as it was taken over last
-  std::string carried_;
+  std::string records_;   // carried() and revocations(), encoded
   uint64_t version_ = 0;
   access::DenialLog log_;
   RateLimits rates_;
