@@ -9,6 +9,9 @@ stops producing, empties the queue and exits.
 The library has its default options, except in mode `recipe`. There NAME selects a recipe of the
 manual, whose source is in the variable RECIPE. A further worker then blocks on NAME:rare without a
 timeout, and prints `woken N` when it gets a job.
+
+Mode `slow` uses the recipe too, but makes only two calls of SLOW_S seconds, which the library
+doesn't know to be blocking: a BLPOP, and a pipeline that first increments NAME:count.
 """
 
 import collections
@@ -30,6 +33,7 @@ from support.harness import ROOT, TESTS, wait_until
 
 NEWEST = os.path.join(ROOT, "build/peers/libraries")
 PATIENCE_S = 60  # redis-py backs off for up to 10 s between its retries
+SLOW_S = 6  # above each recipe's read timeout
 # The application without a library. It reconnects at once, so its pauses are the server's.
 PLAIN = "plain"
 
@@ -90,11 +94,12 @@ class Outcome:
 class Application:
     """One running program. `prefix` is a command that it runs under."""
 
-    def __init__(self, name, program, mode, addresses, prefix=()):
+    def __init__(self, name, program, mode, addresses, prefix=(), ca_file=None):
         command, environment = program
         self.name = name
-        if mode == "recipe" and name != PLAIN:
-            environment = {**environment, "RECIPE": recipes.with_addresses(name, addresses)}
+        if mode in ("recipe", "slow") and name != PLAIN:
+            environment = {**environment, "SLOW_S": str(SLOW_S), "SSL_CERT_FILE": ca_file or "",
+                           "RECIPE": recipes.with_addresses(name, addresses, ca_file)}
         self.numbers = {"pushed": [], "popped": [], "woken": []}
         self.times = {kind: [] for kind in self.numbers}
         self.messages = collections.Counter()

@@ -59,12 +59,22 @@ def plain_calls(mode, addresses):
     return push, pop, (OSError, Closed, Refused)
 
 
+def follow_recipe():
+    names = {}
+    exec(os.environ["RECIPE"], names)
+    return names["redis"]
+
+
+def make_slow_calls(name):
+    client, slow_s = follow_recipe(), int(os.environ["SLOW_S"])
+    client.execute_command("BLPOP", f"{name}:none", slow_s)
+    client.pipeline(transaction=False).incr(f"{name}:count").wait(9, slow_s * 1000).execute()
+
+
 def redis_py_calls(mode, addresses):
     import redis.sentinel
     if mode == "recipe":
-        names = {}
-        exec(os.environ["RECIPE"], names)
-        client = names["redis"]
+        client = follow_recipe()
     elif mode == "direct":
         client = redis.Redis(*addresses[0])
     else:
@@ -97,6 +107,8 @@ def until_done(errors, call, *arguments):
 
 
 def main(library, name, mode, *addresses):
+    if mode == "slow":
+        return make_slow_calls(name)
     places = [(host, int(port)) for host, port in (each.split(":") for each in addresses)]
     push, pop, errors = (plain_calls if library == "plain" else redis_py_calls)(mode, places)
     retry = functools.partial(until_done, errors)

@@ -9,6 +9,7 @@ from support.harness import ROOT
 BLOCKS = {"redis-py": ("python", "import"), "ioredis": ("js", '"ioredis"'),
           "node-redis": ("js", "createSentinel"), "redis-rb": ("ruby", "require"),
           "go-redis": ("go", "NewFailoverClient")}
+TLS_CHOICE = r"= \S+ +(?:#|//) or (.*)"
 
 
 def printed(library):
@@ -19,22 +20,28 @@ def printed(library):
     return block
 
 
-def with_addresses(library, addresses):
-    """Changes only the three sentinels' hosts and ports."""
+def with_addresses(library, addresses, ca_file=None):
+    """Changes only the three sentinels' hosts and ports. With a CA, it takes the TLS variant."""
     def replace(match):
         host, port = addresses[int(match[1]) - 1].split(":")
         return f"{host}{match[2]}{port}"
     source, count = re.subn(r"10\.0\.0\.([123])(\D+)26379", replace, printed(library))
     assert count == 3, source
-    return source
+    if not ca_file:
+        return source
+    source, count = re.subn(TLS_CHOICE, r"= \1", source)
+    assert count == 1, source
+    return source.replace("ca.crt", ca_file)
 
 
 def go_source():
-    """A file for go/queue.go. Its sentinels come from the command line, so it is built once."""
-    body = re.sub(r'"10\.0\.0\.([123]):26379"', r"addresses[\1-1]", printed("go-redis"))
+    """A file for go/queue.go. It is built once, so its sentinels come from the command line, and
+    SSL_CERT_FILE, from which Go takes its CAs, selects the TLS variant."""
+    source = re.sub(r'"10\.0\.0\.([123]):26379"', r"os.Args[2+\1]", printed("go-redis"))
+    source, count = re.subn(r"(\S+) " + TLS_CHOICE,
+                            r'if os.Getenv("SSL_CERT_FILE") != "" { \1 = \2 }', source)
+    assert count == 1, source
     return f"""package main
-import ("context"; "net"; "slices"; "time"; "github.com/redis/go-redis/v9")
-func recipe(addresses []string) *redis.Client {{
-{body}return client
-}}
-"""
+import ("context"; "crypto/tls"; "errors"; "net"; "os"; "slices"; "time")
+import "github.com/redis/go-redis/v9"
+{source}"""

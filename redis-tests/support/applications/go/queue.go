@@ -1,6 +1,6 @@
 // The application of queue_load.py with go-redis:
-// queue <name> sentinel|direct|recipe <host:port> ...
-// recipes.py supplies the function recipe().
+// queue <name> sentinel|direct|recipe|slow <host:port> ...
+// recipes.py supplies the function connect().
 package main
 
 import (
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -53,14 +54,28 @@ func push(client *redis.Client, keys []string, number int) {
 	})
 }
 
+func makeSlowCalls(client *redis.Client, name string) {
+	slowS, _ := strconv.Atoi(os.Getenv("SLOW_S"))
+	fmt.Println(client.Do(ctx, "BLPOP", name+":none", slowS).Err())
+	batch := client.Pipeline()
+	batch.Incr(ctx, name+":count")
+	batch.Do(ctx, "WAIT", 9, slowS*1000)
+	_, err := batch.Exec(ctx)
+	fmt.Println(err)
+}
+
 func main() {
 	name, mode, addresses := os.Args[1], os.Args[2], os.Args[3:]
+	if mode == "slow" {
+		makeSlowCalls(connect(), name)
+		return
+	}
 	keys := []string{name + ":writes", name + ":jobs"}
 	var client *redis.Client
 	if mode == "direct" {
 		client = redis.NewClient(&redis.Options{Addr: addresses[0]})
 	} else if mode == "recipe" {
-		client = recipe(addresses)
+		client = connect()
 		go untilDone(func() error {
 			job, err := client.BLPop(ctx, 0, name+":rare").Result()
 			if err == nil {

@@ -1,5 +1,5 @@
 // The application of queue_load.py with ioredis or node-redis:
-// node queue.cjs <package> <name> sentinel|direct|recipe <host:port> ...
+// node queue.cjs <package> <name> sentinel|direct|recipe|slow <host:port> ...
 "use strict";
 const { setTimeout: sleep } = require("node:timers/promises");
 
@@ -100,7 +100,20 @@ async function awaitRareJob(client) {
   console.log(`woken ${await untilDone(client.pop, `${name}:rare`, 0)}`);
 }
 
-process.stdin.on("end", () => (hasInput = false)).resume();
-const connect = packageName.startsWith("ioredis") ? connectIoredis : connectNodeRedis;
-if (mode === "recipe") connect().then(awaitRareJob);
-Promise.all([connect().then(produce), connect().then(consume)]).then(() => process.exit(0));
+const isIoredis = packageName.startsWith("ioredis");
+
+async function makeSlowCalls(client) {
+  const slowS = Number(process.env.SLOW_S);
+  const send = (...words) => (isIoredis ? client.call(...words) : client.sendCommand(false, words));
+  await send("BLPOP", `${name}:none`, `${slowS}`);
+  await Promise.all([send("INCR", `${name}:count`), send("WAIT", "9", `${slowS * 1000}`)]);
+}
+
+function runQueue() {
+  process.stdin.on("end", () => (hasInput = false)).resume();
+  const connect = isIoredis ? connectIoredis : connectNodeRedis;
+  if (mode === "recipe") connect().then(awaitRareJob);
+  return Promise.all([connect().then(produce), connect().then(consume)]);
+}
+
+(mode === "slow" ? followRecipe().then(makeSlowCalls) : runQueue()).then(() => process.exit(0));

@@ -1,5 +1,5 @@
 # The application of queue_load.py with redis-rb:
-# ruby queue.rb <name> sentinel|direct|recipe <host:port> ...
+# ruby queue.rb <name> sentinel|direct|recipe|slow <host:port> ...
 require "redis"
 
 PACE_S = 0.02
@@ -22,6 +22,27 @@ rescue Redis::BaseError, RedisClient::Error => error
   $stdout.write("error #{error.message}\n")
   sleep RETRY_S
   retry
+end
+
+def report_timeout
+  yield
+rescue Redis::TimeoutError, RedisClient::TimeoutError => error
+  puts error.message
+end
+
+def make_slow_calls(redis, name, slow_s)
+  report_timeout { redis.call("BLPOP", "#{name}:none", slow_s) }
+  report_timeout do
+    redis.pipelined do |batch|
+      batch.incr("#{name}:count")
+      batch.call("WAIT", 9, slow_s * 1000)
+    end
+  end
+end
+
+if mode == "slow"
+  make_slow_calls(follow_recipe, name, ENV.fetch("SLOW_S").to_i)
+  exit
 end
 
 if mode == "recipe"
