@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/conditions/table.h"
+#include "base/hash.h"
 #include "base/join_strings.h"
 #include "base/left_out.h"
 #include "base/text.h"
@@ -40,17 +42,17 @@ using Breathe = std::function<void()>;
 
 // Says that the log and the snapshot are those of an unfinished conversion.
 constexpr std::string_view kConvertingName = "quoris.converting";
+// Has a `hash` for each of Redis's files, and their `directory` unless that is the data directory.
+constexpr std::string_view kHashesName = "quoris.redis-files";
+constexpr std::string_view kHashesKind = "redis-files";
+
+constexpr std::string_view kUnwritable = "the data directory can't be written";
 
 // --- which files ---------------------------------------------------------------------------------
 
-std::string redis_setting(const server::Settings& settings, std::string_view name,
-                          std::string_view otherwise) {
-  const auto found = settings.get({&name, 1});
-  return found.empty() ? std::string(otherwise) : found.front().second;
-}
-
 // A directory that can't be read is reported later in the start.
 bool is_first_start(Disk& disk, const std::string& directory) {
+  if (!net::exists(directory)) return true;
   const auto names = disk.list(directory);
   const auto manifest = persistence::read_manifest(disk, directory);
   if (!names || !manifest || *manifest != persistence::Manifest()) return false;
@@ -63,27 +65,57 @@ bool is_first_start(Disk& disk, const std::string& directory) {
 
 // Each path is empty if there is no such file.
 struct RedisFiles {
+  std::string directory;
   std::string dump;
-  std::string log;  // a manifest, or the single file of a Redis before 7
+  std::string log;               // a manifest, or the single file of a Redis before 7
+  std::vector<std::string> all;  // the dump and every file of the AOF
 
   [[nodiscard]] const std::string& any() const { return log.empty() ? dump : log; }
 };
 
-// A replica's files don't count, because its source replaces their data.
-RedisFiles find_redis_files(Disk& disk, const server::Settings& settings) {
-  const std::string& directory = settings.values().data_dir;
-  const std::string dump = join(directory, redis_setting(settings, "dbfilename", "dump.rdb"));
-  const std::string name = redis_setting(settings, "appendfilename", "appendonly.aof");
-  const std::string logs =
-      join(directory, redis_setting(settings, "appenddirname", "appendonlydir"));
-  RedisFiles files{.dump = net::exists(dump) ? dump : "", .log = {}};
+RedisFiles redis_files_in(Disk& disk, const server::Settings& settings,
+                          const std::string& directory) {
+  const std::string dump = join(directory, settings.redis_value("dbfilename", "dump.rdb"));
+  const std::string name = settings.redis_value("appendfilename", "appendonly.aof");
+  const std::string logs = join(directory, settings.redis_value("appenddirname", "appendonlydir"));
+  RedisFiles files{
+      .directory = directory, .dump = net::exists(dump) ? dump : "", .log = {}, .all = {dump}};
   // The last one that exists counts. A directory without the manifest fails when it is read.
   for (const std::string& log : {logs, join(directory, name), join(logs, name + ".manifest")}) {
     if (net::exists(log)) files.log = log;
   }
-  const bool counts = !files.any().empty() && settings.values().replicaof.host.empty() &&
-                      is_first_start(disk, directory);
-  return counts ? files : RedisFiles();
+  files.all.push_back(join(directory, name));
+  if (const auto parts = disk.list(logs)) {
+    for (const std::string& part : *parts) {
+      if (part.starts_with(name + ".")) files.all.push_back(join(logs, part));
+    }
+  }
+  std::erase_if(files.all, [](const std::string& path) { return !net::exists(path); });
+  return files;
+}
+
+Result<persistence::Record> read_hashes(Disk& disk, const server::Settings& settings) {
+  return persistence::read_record(disk, join(settings.values().data_dir, kHashesName), kHashesKind);
+}
+
+// Without `dir`, Redis uses the working directory, whereas this node's files are in ./data.
+RedisFiles locate_redis_files(Disk& disk, const server::Settings& settings) {
+  RedisFiles files = redis_files_in(disk, settings, settings.values().data_dir);
+  if (!files.any().empty()) return files;
+  if (!settings.is_given("data-dir")) {
+    const Result<std::string> working = net::real_path(".");
+    return working ? redis_files_in(disk, settings, *working) : files;
+  }
+  // CONFIG REWRITE may have added `data-dir` since the conversion.
+  const Result<persistence::Record> hashes = read_hashes(disk, settings);
+  const std::string* const former = hashes ? hashes->find("directory") : nullptr;
+  return former != nullptr ? redis_files_in(disk, settings, *former) : files;
+}
+
+// A replica's files don't count, because its source replaces their data.
+RedisFiles relevant_redis_files(Disk& disk, const server::Settings& settings) {
+  return settings.values().replicaof.host.empty() ? locate_redis_files(disk, settings)
+                                                  : RedisFiles();
 }
 
 bool is_member(const server::SettingValues& values) {
@@ -92,11 +124,60 @@ bool is_member(const server::SettingValues& values) {
 
 Error refusal(const server::Settings& settings, const std::string& path, std::string_view why) {
   return {Errc::invalid_argument,
-          fmt::format(
-              "cannot load Redis's {}: {}\nMove Redis's files out of the data directory, or "
-              "choose another one. Then start the node, and run `quoris import PATH --to "
-              "127.0.0.1:{}` with the path of {}",
-              path, why, server::client_port(settings.values()), path.substr(path.rfind('/') + 1))};
+          fmt::format("cannot load Redis's {}: {}\nMove Redis's files away, or choose another "
+                      "`data-dir`. Then start the node, and run `quoris import PATH --to "
+                      "127.0.0.1:{}` with the path of {}",
+                      path, why, server::client_port(settings.values()),
+                      path.substr(path.rfind('/') + 1))};
+}
+
+// --- changes after the conversion ----------------------------------------------------------------
+
+Result<std::string> hash_redis_file(const std::string& path, const Breathe& breathe) {
+  constexpr size_t kChunkBytes = size_t{4} << 20;  // part of the stored hashes' definition
+  const Result<net::MappedFile> file = net::MappedFile::open(path);
+  if (!file) return file.error();
+  uint64_t hash = 0;
+  for (size_t at = 0; at < file->bytes().size(); at += kChunkBytes) {
+    const std::string_view chunk = file->bytes().substr(at, kChunkBytes);
+    hash = hash_bytes(chunk, {.seed = hash});
+    net::MappedFile::page_out(chunk);
+    breathe();
+  }
+  return fmt::format("{:016x}", hash);
+}
+
+// The conversion may not need an unreadable file, such as the dump beside an AOF.
+std::string hash_or_unreadable(const std::string& path, const Breathe& breathe) {
+  const Result<std::string> hash = hash_redis_file(path, breathe);
+  return hash ? *hash : "unreadable";
+}
+
+persistence::Record hash_redis_files(const server::Settings& settings, const RedisFiles& files,
+                                     const Breathe& breathe) {
+  persistence::Record hashes;
+  if (files.directory != settings.values().data_dir) hashes.add("directory", files.directory);
+  for (const std::string& path : files.all) hashes.add("hash", hash_or_unreadable(path, breathe));
+  return hashes;
+}
+
+// A node without hashes passes: it began empty, or a release before 0.8.0 converted the files.
+Status check_unchanged(Disk& disk, const server::Settings& settings, const RedisFiles& files,
+                       const Breathe& breathe) {
+  const Result<persistence::Record> hashes = read_hashes(disk, settings);
+  if (!hashes) return hashes.error().code == Errc::not_found ? ok() : Status(hashes.error());
+  for (const std::string& path : files.all) {
+    const std::pair<std::string, std::string> field("hash", hash_or_unreadable(path, breathe));
+    if (std::ranges::contains(hashes->fields, field)) continue;
+    return Error{
+        Errc::invalid_argument,
+        fmt::format("Redis's {} has changed since this node loaded Redis's data, so it may have "
+                    "writes that this node lacks\nTo keep this node's data, move Redis's files "
+                    "away. To load Redis's data instead, move this node's data files (quoris.*, "
+                    "*.qlog, *.qsnp, *.qjnl) out of {}",
+                    path, settings.values().data_dir)};
+  }
+  return ok();
 }
 
 // --- reading -------------------------------------------------------------------------------------
@@ -207,7 +288,7 @@ class RedisData {
       return Error{Errc::unsupported,
                    "some data can't be taken\n" + join_strings(left_out_.lines(), "\n")};
     if (torn_bytes > 0 &&
-        equals_ignoring_case(redis_setting(settings_, "aof-load-truncated", ""), "no"))
+        equals_ignoring_case(settings_.redis_value("aof-load-truncated", ""), "no"))
       return Error{Errc::corrupt, "it is truncated, and aof-load-truncated is off"};
     for (const DbIndex db : store->created()) {
       if (raw(db) < settings_.values().databases || store->db(db).size() == 0) continue;
@@ -293,18 +374,20 @@ Status write_functions(server::Functions& functions, const importing::Libraries&
 }  // namespace
 
 Status check_redis_files(Disk& disk, const server::Settings& settings) {
-  if (is_member(settings.values())) return refuse_redis_files_of_member(disk, settings);
-  const RedisFiles files = find_redis_files(disk, settings);
+  const RedisFiles files = relevant_redis_files(disk, settings);
   if (files.any().empty()) return ok();
-  if (!net::is_writable_directory(settings.values().data_dir))
-    return refusal(settings, files.any(), "the data directory can't be written");
+  const std::string& directory = settings.values().data_dir;
+  if (!is_first_start(disk, directory)) return check_unchanged(disk, settings, files, [] {});
+  if (is_member(settings.values())) return refuse_redis_files_of_member(disk, settings);
+  if (!net::is_writable_directory(net::exists(directory) ? directory : files.directory))
+    return refusal(settings, files.any(), kUnwritable);
   return RedisData(settings, [] {}).read(files);
 }
 
 Status refuse_redis_files_of_member(Disk& disk, const server::Settings& settings) {
   if (!is_member(settings.values())) return ok();
-  const RedisFiles files = find_redis_files(disk, settings);
-  if (files.any().empty()) return ok();
+  const RedisFiles files = relevant_redis_files(disk, settings);
+  if (files.any().empty() || !is_first_start(disk, settings.values().data_dir)) return ok();
   return refusal(settings, files.any(), "only a standalone node loads such files");
 }
 
@@ -312,16 +395,22 @@ Status convert_redis_files(server::Node& node, persistence::DataDirectory* direc
                            const Breathe& breathe) {
   server::Runtime& runtime = node.runtime();
   const server::Settings& settings = runtime.settings();
-  if (runtime.cluster() != nullptr) return ok();
-  const RedisFiles files = find_redis_files(runtime.env().disk, settings);
+  Disk& disk = runtime.env().disk;
+  const RedisFiles files = relevant_redis_files(disk, settings);
   if (files.any().empty()) return ok();
-  if (directory == nullptr) return check_redis_files(runtime.env().disk, settings);
+  if (runtime.cluster() != nullptr || !is_first_start(disk, settings.values().data_dir))
+    return check_unchanged(disk, settings, files, breathe);
+  if (directory == nullptr) return refusal(settings, files.any(), kUnwritable);
   runtime.log().write(LogLevel::notice,
                       "this is the first start in Redis's directory: loading its data");
+  // The hashes come first, so that a change during the conversion stops the next start.
+  const persistence::Record hashes = hash_redis_files(settings, files, breathe);
   RedisData data(settings, breathe);
   data.store->limits() = node.storage().store().limits();
   if (Status read = data.read(files); !read) return read;
-  Status written = write_functions(node.exec().functions(), data.libraries);
+  Status written =
+      persistence::replace_record(disk, directory->path(), kHashesName, kHashesKind, hashes);
+  if (written) written = write_functions(node.exec().functions(), data.libraries);
   if (written) written = write_data(runtime, *directory, *data.store, breathe);
   if (!written) return refusal(settings, data.path, written.error().message);
   if (data.torn_bytes > 0) {
@@ -331,9 +420,22 @@ Status convert_redis_files(server::Node& node, persistence::DataDirectory* direc
                         counted(data.torn_bytes, "byte"));
   }
   runtime.log().write(LogLevel::notice,
-                      "converted Redis's {}. That file stays as it is, and is not read again",
+                      "converted Redis's {}. That file stays as it is, so a job that copies it "
+                      "saves stale data",
                       data.path);
   return ok();
+}
+
+std::vector<std::string> list_redis_files(Disk& disk, const server::Settings& settings) {
+  return locate_redis_files(disk, settings).all;
+}
+
+void report_redis_files(std::span<const std::string> paths, RaisedConditions& conditions) {
+  if (paths.empty()) return conditions.clear(Condition::redis_files_stale);
+  conditions.raise(Condition::redis_files_stale,
+                   fmt::format("this node never updates Redis's {}, so a job that copies it saves "
+                               "stale data",
+                               paths.front()));
 }
 
 }  // namespace quoris::program

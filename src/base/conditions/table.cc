@@ -579,6 +579,12 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "the logins of this standby may differ from those of its source",
      .remedy = "Give the default user the same password at both sites, and allow the link's user "
                "`+acl|list`. Create or delete a user at the site that differs."},
+    {.id = Condition::redis_files_stale,
+     .name = "redis-files-stale",
+     .severity = Severity::notice,
+     .cause = "this node never updates the dump or AOF that Redis left, so a job that copies it "
+              "saves stale data",
+     .remedy = "Replace such jobs with `quoris backup`, and move Redis's files away."},
 });
 
 }  // namespace

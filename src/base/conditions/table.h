@@ -109,6 +109,7 @@ enum class Condition : uint8_t {
   certificate_rejected,
 
   standby_users_differ,
+  redis_files_stale,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.

@@ -50,7 +50,7 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
 
 }  // namespace
 
-void resolve_size(Assignment& assignment, uint64_t memory_limit) {
+void resolve_size(Assignment& assignment, uint64_t whole) {
   const SettingRow* const row = find_setting(assignment.name);
   if (row == nullptr || assignment.words.size() != 1) return;
   if (!std::holds_alternative<MemorySize>(row->kind) && row->name != "maxmemory-clients") return;
@@ -63,8 +63,8 @@ void resolve_size(Assignment& assignment, uint64_t memory_limit) {
   if (parsed.ec != std::errc()) return;
   std::string unit = to_lower(std::string_view(parsed.ptr, end));
   double bytes = 0;
-  if (unit == "%" && row->name == "maxmemory") {
-    bytes = number * static_cast<double>(memory_limit) / 100;
+  if (unit == "%" && (row->name == "maxmemory" || row->name == "memory-limit")) {
+    bytes = number * static_cast<double>(whole) / 100;
     if (bytes < 1) assignment.problem = "cannot read /proc/meminfo; give a size instead";
     if (number <= 0 || number > 100)
       assignment.problem = "a percentage must be above 0 and at most 100";
@@ -80,14 +80,15 @@ void resolve_size(Assignment& assignment, uint64_t memory_limit) {
 }
 
 void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files) {
+  const uint64_t usable = usable_memory(files);
   uint64_t limit = 0;
   for (Assignment& assignment : assignments) {
     if (!equals_ignoring_case(assignment.name, "memory-limit") || assignment.words.empty())
       continue;
-    resolve_size(assignment, 0);
+    resolve_size(assignment, usable);
     if (const auto bytes = parse_memory_size(assignment.words.front())) limit = *bytes;
   }
-  if (limit == 0) limit = usable_memory(files);
+  if (limit == 0) limit = usable;
   for (Assignment& assignment : assignments) {
     read_secret_file(assignment, assignments, files);
     resolve_size(assignment, limit);

@@ -2,7 +2,8 @@
 //
 // - QUORIS_<SECRET>_FILE names a file that holds the value of a sensitive setting.
 // - A size may have a fraction or a Kubernetes unit: 1.5gb, 3Gi.
-// - maxmemory may be a percentage of the cgroup's memory limit, or else of the machine's memory.
+// - memory-limit may be a percentage of the cgroup's limit, or else of the machine's memory.
+// - maxmemory may be a percentage of memory-limit.
 //
 // CONFIG SET refuses these notations, as Redis does. Pure: files are read through ConfigFiles.
 #pragma once
@@ -14,7 +15,8 @@
 namespace quoris::server {
 
 // Resolves one size. Leaves Redis's notation and malformed values to the setting's own parser.
-void resolve_size(Assignment& assignment, uint64_t memory_limit);
+// A percentage refers to `whole`.
+void resolve_size(Assignment& assignment, uint64_t whole);
 
 // An assignment that cannot be resolved gets a `problem`, which makes startup fail.
 void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files);

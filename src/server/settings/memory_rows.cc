@@ -12,10 +12,10 @@ constexpr SettingRow kProcessMemoryRows[] = {
      .flags = not_in_redis | immutable,
      .kind = MemorySize{.field = &V::memory_limit, .low = 0, .high = INT64_MAX},
      .help = "Memory that the whole process may use. To stay within it, the node refuses requests "
-             "and disconnects clients. A percentage in "
-             "`maxmemory` refers to it. Set it if the node shares its machine. 0: the lowest of "
+             "and disconnects clients. A percentage in `maxmemory` refers to it. 0: the lowest of "
              "the machine's memory, the container's limit and the process's resource limits, "
-             "which the node reads again every second."},
+             "which the node reads again every second. If the node shares its machine, give a "
+             "size, or a percentage of that memory such as `25%`."},
     {.name = "activedefrag",
      .group = SettingGroup::limits,
      .kind = YesNo{.field = &V::activedefrag},

@@ -40,11 +40,14 @@ std::string explained(const SettingRow& row, std::string_view reason) {
   return fmt::format("{}; allowed: {}", reason, allowed);
 }
 
+bool names_redis_file(std::string_view name) {
+  constexpr std::string_view kNames[] = {"appenddirname", "appendfilename", "dbfilename"};
+  return std::ranges::count(kNames, to_lower(name)) > 0;
+}
+
 // These settings say how the first start reads Redis's files (program/redis_files.cc).
 bool is_for_first_start(std::string_view name) {
-  constexpr std::string_view kNames[] = {"aof-load-truncated", "appenddirname", "appendfilename",
-                                         "dbfilename"};
-  return std::ranges::count(kNames, to_lower(name)) > 0;
+  return names_redis_file(name) || equals_ignoring_case(name, "aof-load-truncated");
 }
 
 // Redis's own file says `daemonize yes`, and the unit that starts it takes that back with a flag.
@@ -161,7 +164,8 @@ Status Settings::apply(const Assignment& assignment) {
                              explained(*row, parsed.error()))};
   }
   sources_[index_of(*row)] = assignment.source;
-  if (row->name == "memory-limit") has_own_memory_limit_ = values_.memory_limit != 0;
+  if (row->name == "memory-limit")
+    has_own_memory_limit_ = values_.memory_limit != 0 && !assignment.notation.ends_with('%');
   translated_.erase(row);
   if (assignment.is_secret_file || !assignment.notation.empty()) translated_[row] = assignment;
   if (!assignment.warning.empty()) add_warning(assignment.where + ": " + assignment.warning);
@@ -176,17 +180,24 @@ void Settings::set_usable_memory(uint64_t bytes) {
 
 bool Settings::follow_usable_memory(uint64_t bytes) {
   if (has_own_memory_limit_ || bytes == 0 || bytes == values_.usable_memory) return false;
-  values_.usable_memory = values_.memory_limit = bytes;
-  for (auto& [row, assignment] : translated_) {
+  // Returns false unless the setting is a percentage that is still in force.
+  const auto rescale = [this](std::string_view name, uint64_t whole) {
+    const auto found = translated_.find(find_setting(name));
+    if (found == translated_.end()) return false;
+    auto& [row, assignment] = *found;
     if (!assignment.notation.ends_with('%') ||
         format_setting(*row, values_) != assignment.words.front()) {
-      continue;
+      return false;
     }
     Assignment again = assignment;
     again.words = {assignment.notation};
-    resolve_size(again, bytes);
+    resolve_size(again, whole);
     if (take_over(*row, again.words.front())) assignment = std::move(again);
-  }
+    return true;
+  };
+  values_.usable_memory = bytes;
+  if (!rescale("memory-limit", bytes)) values_.memory_limit = bytes;
+  rescale("maxmemory", values_.memory_limit);
   derive_defaults();
   return true;
 }
@@ -278,7 +289,7 @@ std::vector<Settings::NamedText> Settings::get(std::span<const std::string_view>
     const auto same = [name](const NamedText& each) {
       return equals_ignoring_case(each.first, name);
     };
-    if (std::ranges::any_of(found, same)) return;
+    if (names_redis_file(name) || std::ranges::any_of(found, same)) return;
     found.emplace_back(name, std::move(text));
   };
   for (const std::string_view asked : patterns) {
@@ -301,6 +312,11 @@ std::vector<Settings::NamedText> Settings::get(std::span<const std::string_view>
     }
   }
   return found;
+}
+
+std::string Settings::redis_value(std::string_view name, std::string_view otherwise) const {
+  const auto found = without_effect_.find(std::string(name));
+  return found == without_effect_.end() ? std::string(otherwise) : found->second;
 }
 
 Result<std::vector<Settings::Picked>> Settings::pick(std::span<const Change> changes) const {

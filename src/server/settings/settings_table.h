@@ -106,8 +106,8 @@ class Settings {
   // Sets the default of `memory-limit`. Called before any assignment is applied.
   void set_usable_memory(uint64_t bytes);
 
-  // The machine or container now has so much memory. Unless `memory-limit` is given, it follows,
-  // and so does a percentage in `maxmemory` that is still in force. Returns true if they did.
+  // The machine or container now has so much memory. Unless `memory-limit` is given as a size, it
+  // follows, and so does a percentage in `maxmemory` that is in force. Returns true if they did.
   [[nodiscard]] bool follow_usable_memory(uint64_t bytes);
 
   void lower_maxclients(int64_t maxclients) { values_.maxclients = maxclients; }
@@ -119,8 +119,12 @@ class Settings {
   using NamedText = std::pair<std::string, std::string>;
 
   // What CONFIG GET answers: names as asked where they are no patterns, each setting once. Of those
-  // that only Redis has, the ones that were given a value.
+  // that only Redis has, the ones that were given a value, except the names of Redis's files: a
+  // backup job would take those files for current.
   [[nodiscard]] std::vector<NamedText> get(std::span<const std::string_view> patterns) const;
+
+  // Returns the value given to a setting that only Redis has, or else `otherwise`.
+  [[nodiscard]] std::string redis_value(std::string_view name, std::string_view otherwise) const;
 
   struct Change {
     std::string_view name;
@@ -158,7 +162,7 @@ class Settings {
   std::map<std::string, std::string> without_effect_;
   // The startup assignments in force that came from a secret file or have a notation.
   std::map<const SettingRow*, Assignment> translated_;
-  bool has_own_memory_limit_ = false;  // it is given, and not as 0
+  bool has_own_memory_limit_ = false;  // it is given as a size other than 0
   std::string config_file_;
   std::vector<std::string> warnings_;
 };

@@ -166,6 +166,17 @@ TEST_CASE("config file: a mark at its head is skipped, and UTF-16 is named", "[c
   }
 }
 
+TEST_CASE("config file: the tuning of Redis 8.10 and 8.12 and Valkey 9.2 is ignored", "[config]") {
+  CHECK(Settings(command_table())
+            .apply_all(parse("backupdirname backupdir\nbackup-sealed-ttl 0\n"
+                             "hash-min-template-entries 0\nbitmap-default-roaring no\n"
+                             "repl-compression no\nbgsave-default-method fork\n")));
+  for (const char* line : {"preload-file rdb:/backup.rdb", "tls-expected-peer-name db"}) {
+    CAPTURE(line);
+    CHECK_FALSE(Settings(command_table()).apply_all(parse(line)));
+  }
+}
+
 TEST_CASE("config file: what changes nothing here is one warning, what it relies on is an error",
           "[config]") {
   Settings settings{command_table()};

@@ -63,6 +63,29 @@ TEST_CASE("container values: a percentage refers to the lowest memory limit", "[
   CHECK(started("maxmemory-clients", {"QUORIS_MAXMEMORY_CLIENTS=5%"}, files) == "5%");
 }
 
+TEST_CASE("container values: a percentage in memory-limit follows the machine", "[settings]") {
+  const auto read = [](const std::string& path) -> Result<std::string> {
+    if (path != "/proc/meminfo") return Error{Errc::not_found, "no such file"};
+    return std::string("MemTotal:   1000 kB\n");
+  };
+  const std::vector<std::string> environment = {"QUORIS_MAXMEMORY=50%", "QUORIS_MEMORY_LIMIT=25%"};
+  std::vector<Assignment> assignments = parse_environment(environment);
+  resolve_container_values(assignments, {.read = read, .match = nullptr});
+  Settings settings{command_table()};
+  settings.set_usable_memory(1'024'000);
+  REQUIRE(settings.apply_all(assignments));
+  CHECK(settings.values().memory_limit == 256'000);
+  CHECK(settings.values().maxmemory == 128'000);
+  CHECK(settings.follow_usable_memory(4'000'000));
+  CHECK(settings.values().memory_limit == 1'000'000);
+  CHECK(settings.values().maxmemory == 500'000);
+  CHECK(settings.rewrite_forms().at(find_setting("memory-limit")) == "25%");
+  for (const std::string bad : {"0%", "101%", "%"}) {
+    CHECK(started("memory-limit", {"QUORIS_MEMORY_LIMIT=" + bad},
+                  {{"/proc/meminfo", "MemTotal:   1000 kB\n"}}) == "refused");
+  }
+}
+
 TEST_CASE("container values: an unusable secret file prevents the start", "[settings]") {
   const std::string variable = "QUORIS_REQUIREPASS_FILE=/secret";
   const Files files = {{"/secret", "two words \r\n"}};
