@@ -22,8 +22,9 @@ x-node: &node
   # `quoris check -` and `quoris restore -` keep the backup here. It counts against mem_limit.
   tmpfs: ["/var/tmp:mode=1777"]
   cap_drop: [ALL]
+  # `docker compose up --wait` waits for readiness. Use `live` if a tool restarts unhealthy nodes.
   healthcheck:
-    test: [CMD, quoris, status]
+    test: [CMD, quoris, probe, ready]
     interval: 5s
     timeout: 10s
     start_period: 1m

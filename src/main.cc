@@ -36,6 +36,7 @@
 #include "persistence/paths.h"
 #include "program/client_edge.h"
 #include "program/entry.h"
+#include "program/probe.h"
 #include "program/rclone.h"
 #include "program/redis_files.h"
 #include "program/server.h"
@@ -649,6 +650,8 @@ int run_action(const CommandLine& line) {
                         raw(tools::Health::unknown));
     case CommandLine::Action::leave:
       return run_client(line, tools::leave_syntax(), tools::leave_options, run_leave);
+    case CommandLine::Action::probe:
+      return program::run_probe(line.rest);
     case CommandLine::Action::simulate:
       return run_sim(line);
     case CommandLine::Action::check_config:

@@ -81,7 +81,7 @@ class Examples(ClusterTest):
                            {f"{each.name}:16379": each for each in nodes})
         cluster = self.start(nodes)
 
-        health_check = [*services["node1"]["healthcheck"]["test"][1:], nodes[0].address]
+        health_check = [*services["node1"]["healthcheck"]["test"][1:], str(nodes[0].pid)]
         cluster.wait(lambda: subprocess.run(health_check, env=nodes[0].environment,
                                             capture_output=True).returncode == 0,
                      "the health check passes", JOIN_S)
@@ -172,6 +172,8 @@ class Examples(ClusterTest):
         memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
         limits = [int(node.info("memory")["maxmemory"]) for node in hosts[0]]
         self.assertTrue(all(limits) and sum(limits) <= 0.75 * memory, limits)
+        self.assertLessEqual(sum(int(node.info("memory")["memory_limit"]) for node in hosts[0]),
+                             memory)
         cluster.wait(lambda: nodes[0].ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
                      "replicas and voters are spread over the hosts", FORM_S)
 

@@ -144,6 +144,17 @@ Result<FileDescriptor> listen_tcp(const TcpListenOptions& options) {
   return socket;
 }
 
+bool lacks_address(const std::string& address) {
+  const auto addresses = resolve({.address = address});
+  if (!addresses) return false;
+  const addrinfo& first = *addresses.value();
+  const auto socket = open_socket(first.ai_family, address);
+  if (!socket) return false;
+  // The test then takes no port from another program.
+  static_cast<void>(set_option(socket->get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1));
+  return bind(socket->get(), first.ai_addr, first.ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
+}
+
 Result<FileDescriptor> listen_unix(const UnixListenOptions& options) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;

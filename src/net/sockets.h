@@ -37,6 +37,9 @@ struct UnixListenOptions {
 // not_found when this machine doesn't have it, unsupported when the family is missing.
 [[nodiscard]] Result<FileDescriptor> listen_tcp(const TcpListenOptions& options);
 
+// Returns true if `address`, a word of `bind`, is well-formed but no interface has it yet.
+[[nodiscard]] bool lacks_address(const std::string& address);
+
 // Replaces a stale socket file; a file of another kind is left alone and is an error.
 [[nodiscard]] Result<FileDescriptor> listen_unix(const UnixListenOptions& options);
 

@@ -20,6 +20,7 @@
 #include "monitoring/readiness.h"
 #include "net/crash_report.h"
 #include "net/files.h"
+#include "net/sockets.h"
 #include "persistence/manifest.h"
 #include "program/redis_files.h"
 #include "program/standalone_files.h"
@@ -58,10 +59,11 @@ Result<std::unique_ptr<Server>> Server::open(server::Settings& settings,
 Server::~Server() {
   copies_.reset();
   if (timers_) timers_->cancel(readiness_timer_);
-  if (timers_) timers_->cancel(memory_limit_timer_);
+  if (timers_) timers_->cancel(surroundings_timer_);
   signs_of_life_.reset();
   signals_.reset();
   if (loop_) loop_->clear_turn_handler();
+  probe_.reset();
   ports_.reset();
   node_.reset();
   cluster_.reset();
@@ -131,7 +133,10 @@ void Server::on_serving() {
   if (has_service_manager()) tell_service_manager("READY=1");
 }
 
-void Server::accept_now() { ports_->accept_ready(); }
+void Server::accept_now() {
+  ports_->accept_ready();
+  if (probe_) probe_->answer_waiting();
+}
 
 void Server::end_at_once() { std::_Exit(EXIT_SUCCESS); }
 
@@ -164,11 +169,16 @@ void Server::tell_service_manager(std::string_view news) {
   }
 }
 
+std::string Server::why_not_ready() {
+  if (!startup_phase_.empty()) return startup_phase_;
+  const std::string reason = server::why_not_ready(node_->modules());
+  return reason.empty() && !is_serving_ ? "the node is not serving" : reason;
+}
+
 // READY=1 says only that the data is loaded, so that a boot doesn't wait for other machines. The
 // package's postinst reads this status between the restarts of a machine's nodes.
 void Server::report_readiness(std::string_view reported) {
-  const bool is_ready = is_serving_ && server::why_not_ready(node_->modules()).empty();
-  const std::string_view status = is_ready ? "STATUS=ready" : "STATUS=not ready";
+  const std::string_view status = why_not_ready().empty() ? "STATUS=ready" : "STATUS=not ready";
   if (status != reported) tell_service_manager(status);
   readiness_timer_ = timers_->schedule(kUsPerSecond, [this, status] { report_readiness(status); });
 }
@@ -182,6 +192,8 @@ void Server::set_busy(bool is_busy) {
 Status Server::start() {
   const bool has_tls_defaults = apply_tls_defaults(settings_);
   if (Status status = make_parts(); !status) return status;
+  open_probe();
+  wait_for_addresses();
   if (Status status = find_paths(); !status) return status;
   if (Status status = server::load_users(settings_, &net::read_file); !status) return status;
   if (Status status = set_aside_empty_standalone(*disk_, values(), *sink_); !status) return status;
@@ -212,13 +224,13 @@ Status Server::start() {
     report_readiness("");
   }
   schedule_tls_reload();
-  watch_memory_limit();
+  watch_surroundings();
   // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.
   if (!keeps_nothing(values())) disk_->submit([] { return ok(); }, [](const Status&) {});
   set_busy(true);
   // This comes after listen(), which fails while Redis still runs and may change its files.
-  if (Status status = convert_redis_files(*node_, directory_.get(), [this] { breathe(); }); !status)
-    return status;
+  if (Status status = take_redis_files(); !status) return status;
+  startup_phase_.clear();
   node_->start();
   if (cluster_) cluster_->start();
   return ok();
@@ -241,6 +253,47 @@ Status Server::make_parts() {
   outward_ = std::make_unique<Encryption::Choice>(*encryption_, *timers_, *transport_,
                                                   &SettingValues::tls_replication);
   return encryption_->load();
+}
+
+void Server::open_probe() {
+  auto probe = ProbeSocket::open(*loop_, [this] { return why_not_ready(); });
+  if (!probe) return Log(*sink_).write(LogLevel::warning, "{}", probe.error().message);
+  probe_ = std::move(probe).value();
+}
+
+// At boot, DHCP or a VPN may add an address after the node has started. This asks systemd for no
+// more time, so that a mistyped address blocks neither `systemctl start` nor the boot for ever.
+void Server::wait_for_addresses() {
+  constexpr uint64_t kRetryUs = 100'000;
+  const SettingValues& wanted = values();
+  if (server::client_port(wanted) == 0 && wanted.http_port == 0 && wanted.cluster_port == 0) return;
+  for (const std::string& address : wanted.bind) {
+    if (address.starts_with('-') || !net::lacks_address(address)) continue;
+    startup_phase_ = fmt::format("waiting for this machine to get the address {}", address);
+    Log(*sink_).write(LogLevel::warning, "{}. If it never will, correct `bind`", startup_phase_);
+    net::exit_on_signals_as_init();
+    while (net::lacks_address(address)) {
+      if (probe_) probe_->answer_waiting();
+      sleep_us(kRetryUs);
+    }
+    startup_phase_ = "the node is starting";
+  }
+}
+
+Status Server::take_redis_files() {
+  constexpr uint64_t kProbePeriodNs = kNsPerSecond / 10;
+  uint64_t probe_due_ns = 0;
+  const auto stay_alive = [&] {
+    breathe();
+    if (!probe_ || clock_.monotonic_ns() < probe_due_ns) return;
+    probe_due_ns = clock_.monotonic_ns() + kProbePeriodNs;
+    probe_->answer_waiting();
+  };
+  if (Status taken = convert_redis_files(*node_, directory_.get(), stay_alive); !taken)
+    return taken;
+  redis_files_ = list_redis_files(*disk_, settings_);
+  report_redis_files(redis_files_, node_->runtime().conditions());
+  return ok();
 }
 
 Status Server::find_paths() {
@@ -388,11 +441,13 @@ Status Server::reload_tls() {
   return loaded;
 }
 
-// The kernel doesn't announce that a container was resized.
-void Server::watch_memory_limit() {
-  memory_limit_timer_ = timers_->schedule(kUsPerSecond, [this] {
+// Nothing announces that a container was resized, or that Redis's files were removed.
+void Server::watch_surroundings() {
+  surroundings_timer_ = timers_->schedule(kUsPerSecond, [this] {
     if (is_serving_) follow_memory_limit();
-    watch_memory_limit();
+    if (std::erase_if(redis_files_, [](const std::string& path) { return !net::exists(path); }) > 0)
+      report_redis_files(redis_files_, node_->runtime().conditions());
+    watch_surroundings();
   });
 }
 

@@ -31,6 +31,7 @@
 #include "program/cluster_edge.h"
 #include "program/encryption.h"
 #include "program/ports.h"
+#include "program/probe.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::program {
@@ -92,6 +93,8 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   // --- the start, in this order
   [[nodiscard]] Status start();
   [[nodiscard]] Status make_parts();
+  void open_probe();
+  void wait_for_addresses();
   [[nodiscard]] Status find_paths();
   [[nodiscard]] Status open_directory_or_quarantine();
   [[nodiscard]] Status open_directory();
@@ -104,12 +107,14 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   void reload();
   [[nodiscard]] Status reload_tls();
   void schedule_tls_reload();
-  void watch_memory_limit();
+  [[nodiscard]] Status take_redis_files();
+  void watch_surroundings();
   void follow_memory_limit();
   void announce();
   void remove_made_directories();
   [[nodiscard]] bool has_service_manager() const;
   void tell_service_manager(std::string_view news);
+  [[nodiscard]] std::string why_not_ready();
   void report_readiness(std::string_view reported);
   void set_busy(bool is_busy);
 
@@ -138,13 +143,17 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   std::unique_ptr<ClusterEdge> cluster_;                   // null: the node runs alone
   std::unique_ptr<server::Node> node_;
   std::unique_ptr<Ports> ports_;
+  std::unique_ptr<ProbeSocket> probe_;  // null: it could not be opened
   std::unique_ptr<net::Signals> signals_;
   std::unique_ptr<net::SignsOfLife> signs_of_life_;  // null: nobody waits for them
   std::unique_ptr<net::ProcessCopies> copies_;       // null: there was none
   TimerId readiness_timer_{0};
   TimerId tls_reload_timer_{0};
-  TimerId memory_limit_timer_{0};
+  TimerId surroundings_timer_{0};
   std::optional<control::StartMode> next_start_;
+  // Why the node is not ready, until Node::start() is called; then empty.
+  std::string startup_phase_ = "the node is starting";
+  std::vector<std::string> redis_files_;  // those of a former Redis that still exist
   bool has_stop_signal_ = false;
   bool is_serving_ = false;
   bool owns_pid_file_ = false;

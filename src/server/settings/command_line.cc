@@ -27,6 +27,7 @@ struct Subcommand {
 
 constexpr auto kSubcommands = std::to_array<Subcommand>({
     {"status [ADDRESS]", "Shows the health of a node or cluster"},
+    {"probe [live | ready]", "Checks the node in this container"},
     {"leave NODE... --from ADDRESS", "Takes nodes out of a cluster"},
     {"backup --from ADDRESS DIR", "Backs up a running node or cluster"},
     {"restore DIR... --to ADDRESS", "Loads a backup into a running node or cluster"},
@@ -364,6 +365,7 @@ std::optional<CommandLine::Action> other_program(std::span<const std::string> ar
   if (arguments[0] == "export") return CommandLine::Action::export_file;
   if (arguments[0] == "backup") return CommandLine::Action::backup;
   if (arguments[0] == "status") return CommandLine::Action::status;
+  if (arguments[0] == "probe") return CommandLine::Action::probe;
   if (arguments[0] == "leave") return CommandLine::Action::leave;
   if (arguments[0] == "copy") return CommandLine::Action::copy;
   if (arguments[0] == "verify") return CommandLine::Action::verify;

@@ -62,6 +62,7 @@ struct CommandLine {
     verify,
     copy,
     simulate,
+    probe,
   };
 
   Action action = Action::run;

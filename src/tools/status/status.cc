@@ -83,6 +83,14 @@ Status describe_cluster(Client& server, StatusFindings& report) {
   return ok();
 }
 
+// Another server may have the port on which a node was expected.
+std::string describe_product(const resp::Value& info) {
+  if (!info_field(info, "quoris_version").empty()) return " is a standalone node";
+  const std::string valkey = info_field(info, "valkey_version");
+  return " is not a Quoris node: it reports " +
+         (valkey.empty() ? "Redis " + info_field(info, "redis_version") : "Valkey " + valkey);
+}
+
 Status gather_status(Client& server, StatusFindings& report) {
   const Result<resp::Value> info = server.query({"INFO"});
   if (!info && info.error().message.starts_with("INFO: BUSY ")) {
@@ -111,7 +119,7 @@ Status gather_status(Client& server, StatusFindings& report) {
     if (!id.empty()) report.details.push_back("cluster id: " + id);
     return described;
   }
-  report.details.push_back(format_host_port(server.address()) + " is a standalone node");
+  report.details.push_back(format_host_port(server.address()) + describe_product(*info));
   return ok();
 }
 
