@@ -1,4 +1,4 @@
-"""The package's units and its upgrade script, with stand-ins for systemd."""
+"""The package's units and its scripts, with stand-ins for systemd."""
 
 import os
 import pathlib
@@ -49,10 +49,62 @@ systemctl() {
 """
 
 
+def relocated(name):
+    """A maintainer script that takes the working directory for /, and finds systemd running."""
+    script = (PARTS / name).read_text().replace("/run/systemd/system", ".")
+    return re.sub(r"(?<=[ >])/(run/|(?=etc/|var/))", "./", script)
+
+
+class PackageRemoval(unittest.TestCase):
+    STAND_INS = """getent() { :; }; deluser() { :; }; chown() { :; }; systemctl() { :; }
+        deb-systemd-helper() { :; }
+        deb-systemd-invoke() { echo "$1 $2" >>events; [[ $* != start*@fails* ]]; }
+        """
+    LINKS = "etc/systemd/system/multi-user.target.wants"
+
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def create(self, *paths):
+        for path in paths:
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).touch()
+
+    def run_scripts(self, *calls):
+        """Returns the starts, stops and restarts."""
+        (self.root / "events").write_text("")
+        for name, *arguments in map(str.split, calls):
+            subprocess.run(["bash", "-c", self.STAND_INS + relocated(name), name, *arguments],
+                           cwd=self.root, check=True, capture_output=True)
+        return (self.root / "events").read_text().replace(".service", "").splitlines()
+
+    def test_a_reinstallation_starts_the_enabled_units_but_an_upgrade_does_not(self):
+        self.create(f"{self.LINKS}/quoris-backup@main.service")
+        self.assertEqual(self.run_scripts("preinst install 1", "postinst configure 1"),
+                         ["start quoris", "start quoris-backup@main"])
+        self.assertEqual(self.run_scripts("preinst upgrade 1", "postinst configure 1"),
+                         ["restart quoris"])
+
+    def test_a_unit_that_fails_at_the_installation_is_stopped(self):
+        self.create(f"{self.LINKS}/quoris@fails.service")
+        self.assertEqual(self.run_scripts("preinst install 1", "postinst configure 1"),
+                         ["start quoris", "start quoris@fails", "stop quoris@fails"])
+
+    def test_a_purge_keeps_only_the_backups_and_their_key(self):
+        kept = {"etc/quoris/rclone.conf", "var/lib/quoris-backup/main/base", "events",
+                f"{self.LINKS}/other.service"}
+        self.create(*kept, "etc/quoris/quoris.conf", "etc/quoris/tls/key", "var/lib/quoris/log",
+                    "etc/default/quoris-backup-main", f"{self.LINKS}/quoris@node1.service",
+                    f"{self.LINKS}/quoris-backup@main.service")
+        self.run_scripts("postrm purge")
+        self.assertEqual({str(path.relative_to(self.root)) for path in self.root.rglob("*")
+                          if path.is_file()}, kept)
+
+
 class PackageUpgrade(unittest.TestCase):
     def upgrade(self, units):
         """Returns the restarts and recoveries in their order, and the warnings."""
-        script = (PARTS / "postinst").read_text().replace("/run/systemd/system", ".")
+        script = relocated("postinst")
         script = re.sub(r"ready_timeout_s=\d+", "ready_timeout_s=3", script)
         with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
             events = pathlib.Path(folder, "events")

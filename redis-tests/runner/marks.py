@@ -66,6 +66,7 @@ MARKS = {
         "test_simulator.InTheBrowser.*",
         # Its classes build the same package file.
         "test_package.*",
+        "test_package_booted.*",
         # scripts/cluster derives further ports from the one it is given.
         "test_scripts.*",
     ),
@@ -149,6 +150,7 @@ MARKS = {
         "test_json_random.ThreeNodes.*",
         "test_outages.*",
         "test_package.*",
+        "test_package_booted.*",
         "test_peers.Replicaof.*",
         "test_psync.OnePartition.*standby*",
         "test_psync.Resuming.*split*",
@@ -162,6 +164,7 @@ MARKS = {
         "test_role_changes.Sharded.*is_down",
         "test_role_changes.Sharded.*with_redis",
         "test_recipes.Newest.*",
+        "test_recipes.Silence*",
         "test_rolling_restarts.Newest*",
         "test_sentinel_failover.*.test_redis_rb",
         "test_sentinel_failover.*_isolated_*",

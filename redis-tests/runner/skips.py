@@ -7,7 +7,8 @@ ALLOWED_SKIPS = {
     # Features that a kernel or container may lack.
     "network namespaces are not allowed here: *": (
         "test_cluster.Network.*", "test_history.*", "test_outages.*", "test_package.*",
-        "test_changelog.*", "test_check_config.*", "test_tls.*_remote_node_*"),
+        "test_changelog.*", "test_check_config.*", "test_tls.*_remote_node_*",
+        "test_package_booted.*", "test_probe.*_address"),
     "no netem here: *": ("test_cluster.Network.*",),
     "no loop devices here: *": ("test_real_power_cuts.*",),
     "no IPv6 here: *": ("test_cluster.*",),

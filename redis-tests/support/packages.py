@@ -21,7 +21,7 @@ install -D -m 644 quoris.logrotate "$tree/etc/logrotate.d/quoris"
 install -D -m 644 quoris.service "$units/quoris.service"
 sed -f instance.sed quoris.service >"$units/quoris@.service"
 sed -f backup.sed quoris.service >"$units/quoris-backup@.service"
-install -D -t "$tree/DEBIAN" postinst prerm postrm
+install -D -t "$tree/DEBIAN" p*inst p*rm
 find "$tree/etc" -type f -printf '/etc/%P\n' >"$tree/DEBIAN/conffiles"
 install -D /dev/null debian/control
 libraries=$(dpkg-shlibdeps -O -l"/usr/lib/$(dpkg-architecture -q DEB_HOST_MULTIARCH)" \

@@ -8,6 +8,6 @@ EnvironmentFile=/etc/default/quoris-backup-%i
 /^ExecStart=/s| .*| backup --follow $OPTIONS /var/lib/quoris-backup/%i|
 /^\(WorkingDirectory\|StateDirectory\)=/s|$|-backup/%i|
 /^StateDirectoryMode=/s/=.*/=0700/
-# This stays below systemd's start limit, so the backup waits for a source that is down.
+# A source that is down is tried less often.
 /^RestartSec=/s/=.*/=10/
 /^\(#\|ExecReload\|Logs\|Runtime\|Watchdog\|LimitNOFILE\|OOMScore\|ReadWritePaths\)/d

@@ -33,8 +33,10 @@ _quoris() {
       if [[ $before == --* ]]; then
         words=$(_quoris_values "${before#--}")
       elif [ "$COMP_CWORD" -eq 1 ]; then
-        words="backup check check-config copy docs export import leave recover restore sim"
-        words+=" status verify"
+        words="backup check check-config copy docs export import leave probe recover restore"
+        words+=" sim status verify"
+      elif [ "$before" = probe ]; then
+        words="live ready"
       elif [ "$before" = docs ]; then
         words="alerts commands conditions man settings"
       fi
