@@ -21,6 +21,7 @@ Failover::Failover(SwitchoverParts& node) : node_(node), role_file_(node.runtime
     return !role_file_.exists() || role_file_.store(node_.runtime.upstream().source).has_value();
   };
   node.replicaof.keep_role = [this] {
+    role_file_.set_plain(false);
     static_cast<void>(role_file_.store(node_.runtime.upstream().source));  // tick() retries
   };
 }
@@ -128,6 +129,7 @@ void Failover::note_refusal(std::string_view error) {
 }
 
 Status Failover::set_role(const std::optional<SourceSetting>& source) {
+  role_file_.set_plain(false);
   if (Status stored = role_file_.store(source); !stored) return stored;
   tail_.reset();
   if (source) {
@@ -143,7 +145,10 @@ Status Failover::note_replicaof(const std::optional<SourceSetting>& source) {
   tail_.reset();
   // Without a stored role, the node would obey Sentinel again after a restart.
   const bool leaves_sentinel = !source && is_following_ && sentinels_.know_this_node();
-  return keeps_role() || leaves_sentinel ? role_file_.store(source) : ok();
+  const bool is_demoted = source && !QUORIS_PLANTED("roles: a restart forgets a Redis source");
+  if (!is_demoted && !keeps_role() && !leaves_sentinel) return ok();
+  role_file_.set_plain(!node_.replicaof.is_active() || !guards_role());
+  return role_file_.store(source);
 }
 
 bool Failover::keeps_role() const {
@@ -151,6 +156,8 @@ bool Failover::keeps_role() const {
   // After a restart every source is guarded, until the link has identified it.
   return role_file_.exists() || (source && source->is_guarded && node_.replicaof.status().is_up());
 }
+
+bool Failover::guards_role() const { return keeps_role() && !role_file_.is_plain(); }
 
 HistoryVerdict Failover::may_discard_history(const HistoryQuestion& question) {
   const std::optional<SourceSetting>& source = node_.runtime.upstream().source;

@@ -47,14 +47,14 @@ class Failover {
 
   // Demotes or promotes a standalone node durably. After an error its role is unchanged.
   [[nodiscard]] Status set_role(const std::optional<SourceSetting>& source);
-  // Records REPLICAOF on a standalone node, if its role is kept across restarts.
+  // Records REPLICAOF on a standalone node, so that a restart keeps the role.
   [[nodiscard]] Status note_replicaof(const std::optional<SourceSetting>& source);
 
   // Releases the waiting clients if the site has begun to follow since the last call.
   void notice_demotion();
 
-  // Returns true if a standalone node's role survives a restart.
-  [[nodiscard]] bool keeps_role() const;
+  // Returns true if a standalone node's stored role is more than that of a follower of Redis.
+  [[nodiscard]] bool guards_role() const;
 
   [[nodiscard]] bool has_followed() const { return has_followed_ || role_file_.exists(); }
 
@@ -69,6 +69,8 @@ class Failover {
   void write_more_info(InfoWriter& out) const;
 
  private:
+  // Returns true if a standalone node's role survives a restart.
+  [[nodiscard]] bool keeps_role() const;
   void apply(Switchover phase);
   void abort_if_abandoned();
   [[nodiscard]] HistoryVerdict may_discard_history(const HistoryQuestion& question);

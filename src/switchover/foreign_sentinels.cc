@@ -52,8 +52,8 @@ bool answer_foreign_sentinel(ContextOf<SwitchoverParts> context, const InfoText&
 
 bool ForeignSentinels::obeys() const {
   std::optional<SourceSetting> source = node_.runtime.upstream().source;
-  // After a restart, a standalone node guards any source. One of Quoris leaves a stored role.
-  if (source && node_.runtime.cluster() == nullptr && !node_.failover->keeps_role())
+  // After a restart, a standalone node guards any source. Its stored role tells which is Quoris.
+  if (source && node_.runtime.cluster() == nullptr && !node_.failover->guards_role())
     source->is_guarded = false;
   return may_sentinel_repoint(source) && !node_.replicaof.status().needs_operator;
 }

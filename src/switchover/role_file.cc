@@ -65,6 +65,7 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
   stored_ = persistence::record_text(kRoleFileKind, *record);
   watch_role_file(runtime_.env().disk, storage_.durability(), *record);
   peer_ = field("peer");
+  is_plain_ = field("plain") == "yes";
   const std::string followed = field("role") == "replica" ? peer_ : "";
   if (!configured_.empty() && configured_ != followed && configured_ != field("configured")) {
     return source;
@@ -109,6 +110,7 @@ Status RoleFile::store(const std::optional<SourceSetting>& source) {
     record.add("handover", source->handover_id);
     record.add("forced", source->is_handover_forced ? "yes" : "no");
   }
+  if (source && is_plain_) record.add("plain", "yes");
   if (source && source->is_unconfirmed) record.add("unconfirmed", "yes");
   if (source && !source->other_addresses.empty()) {
     std::vector<std::string> members(source->other_addresses.size());

@@ -301,6 +301,26 @@ TEST_CASE("standby: a restart doesn't end the refusal of an emptied Redis", "[re
   CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
 }
 
+TEST_CASE("standby: a follower of Redis is still one after a restart", "[replica]") {
+  fails_with("roles: a restart forgets a Redis source");
+  Standby standby("-ERR unknown");
+  const auto restart = [&standby] {
+    standby.configure_source("");
+    REQUIRE(standby.machine.node().modules().failover->restore_role());
+  };
+  restart();
+  REQUIRE(standby.ask({"INCR", "n"}).starts_with("-READONLY"));
+  // The source's Sentinels may repoint it before its link is up.
+  auto sentinel = standby.machine.connect();
+  standby.machine.ask(sentinel, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+  CHECK(standby.machine.ask(sentinel, {"SLAVEOF", "source", "6380"}) == "+OK\r\n");
+  restart();
+  CHECK(standby.shows("master_port:6380"));
+  REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  restart();
+  CHECK(standby.ask({"INCR", "n"}) == ":1\r\n");
+}
+
 TEST_CASE("standby: keys of another history are replaced only by FORCE", "[replica]") {
   fails_with("server: a full sync replaces keys of another history");
   Standby standby(Standby::Unlinked{});
