@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "persistence/cut_tail.h"
 #include "persistence/dump.h"
+#include "persistence/end_mark.h"
 #include "persistence/paths.h"
 #include "persistence/repair.h"
 #include "persistence/survey.h"
@@ -92,6 +93,14 @@ void say_log(const Survey& survey, const LineSink& out) {
   }
 }
 
+// The log alone can't show this, because its lost end reads like prewritten zeros.
+void say_lost_end(const Survey& survey, LogRange written, const LineSink& out) {
+  if (!survey.identity || !survey.manifest || survey.manifest->log_end) return;
+  if (written.begin != survey.identity->durable_end || written.end <= survey.end.end) return;
+  out(fmt::format("{}: WRITES ARE MISSING: the log ends at position {}, but was written up to {}",
+                  kEndMarkName, raw(survey.end.end), raw(written.end)));
+}
+
 Status say_cut_files(Disk& disk, const std::string& directory, const LineSink& out) {
   const Result<std::vector<CutFile>> files = find_cut_files(disk, directory);
   if (!files) return files.error();
@@ -129,11 +138,14 @@ Status scan_superseded(Disk& disk, const std::string& directory, const LogConsum
 // `what_to_do`: about damage.
 Result<bool> say_state(Disk& disk, const std::string& directory, const LineSink& out,
                        const CheckOthers& others, std::string_view what_to_do) {
+  // The mark is read first, because a running node goes on writing.
+  const std::optional<LogRange> written = read_end_mark(disk, directory);
   const Result<Survey> survey = survey_directory(disk, directory, &ignore);
   if (!survey) return survey.error();
   say_small_files(*survey, out);
   say_snapshots(*survey, out);
   say_log(*survey, out);
+  if (written) say_lost_end(*survey, *written, out);
   if (const Status said = say_cut_files(disk, directory, out); !said) return said.error();
   const Result<std::string> advice = others ? others(out) : Result<std::string>(std::string());
   if (!survey->is_sound()) {

@@ -75,13 +75,13 @@ Status DataDirectory::load(Rng& rng) {
   if (identity) {
     identity_ = std::move(identity).value();
     marked_ = identity_;
-    // The write that replaces the boot id and the origin, the evidence, also records the loss.
-    const bool is_remounted = notice_remount();
-    if (identity_.defers_fsync && !identity_.clean_end && (!is_same_boot() || is_remounted))
-      marked_.has_possible_loss = true;
-    last_end_ = find_last_end();
+    const LastEnd fate = has_served() ? find_fate() : LastEnd::clean;
+    last_end_ = identity_.clean_end ? LastEnd::clean : fate;
+    const bool may_be_restored = (fate == LastEnd::cache_lost || fate == LastEnd::copied) &&
+                                 !QUORIS_PLANTED("restore: a stopped node's volume is trusted");
     const bool is_trusted =
-        last_end_ == LastEnd::cache_lost && identity_.awaited == Awaited::synced;
+        identity_.clean_end ? may_be_restored
+                            : fate == LastEnd::cache_lost && identity_.awaited == Awaited::synced;
     if (QUORIS_PLANTED("restore: a restart confirms the replicas")) marked_.is_unconfirmed = false;
     marked_.is_unconfirmed = marked_.is_unconfirmed || is_trusted;
     return ok();
@@ -95,8 +95,7 @@ Status DataDirectory::load(Rng& rng) {
 
 // The end mark's file is the witness, because it changes with every write. So even a tool that
 // copies only changed files replaces it.
-LastEnd DataDirectory::find_last_end() const {
-  if (!has_served() || identity_.clean_end) return LastEnd::clean;
+LastEnd DataDirectory::find_fate() const {
   const LastEnd in_place = is_same_boot() ? LastEnd::killed : LastEnd::cache_lost;
   if (QUORIS_PLANTED("files: a copied log counts as complete")) return in_place;
   const MarkIdentity& recorded = identity_.end_mark;
@@ -106,35 +105,16 @@ LastEnd DataDirectory::find_last_end() const {
   EndMark mark;
   if (!mark.open(disk_, path_)) return in_place;
   // Before format 14 only the mark named its origin.
-  if (recorded.file_id == 0) {
+  if (recorded.file_id == 0 && recorded.origin == 0) {
     return is_same_boot() && mark.names_other_origin() ? LastEnd::copied : in_place;
   }
   const bool may_tell = is_same_boot() || !QUORIS_PLANTED("restore: a reboot hides a copy");
-  if (may_tell && mark.identity().file_id != recorded.file_id) return LastEnd::copied;
+  // In format 14, a standalone node recorded only the origin.
+  if (may_tell && recorded.file_id != 0 && mark.identity().file_id != recorded.file_id)
+    return LastEnd::copied;
   const bool is_remounted = mark.identity().origin != recorded.origin &&
                             !QUORIS_PLANTED("restore: a remount counts as a kill");
   return is_remounted ? LastEnd::cache_lost : in_place;
-}
-
-// Returns true if the origin that watch_mount() has recorded is no longer the present one.
-bool DataDirectory::notice_remount() {
-  const MarkIdentity& recorded = identity_.end_mark;
-  if (recorded.file_id != 0 || recorded.origin == 0) return false;
-  if (!disk_.is_lost(join(path_, kEndMarkName), 0))
-    static_cast<void>(mount_witness_.open(disk_, path_));
-  const uint64_t origin = mount_witness_.identity().origin;
-  marked_.end_mark.origin = origin;
-  return origin != 0 && origin != recorded.origin &&
-         !QUORIS_PLANTED("loss: a standalone node misses a remount");
-}
-
-// After a failure only a reboot is noticed.
-void DataDirectory::watch_mount() {
-  if (std::exchange(watches_mount_, true) || mount_witness_.identity().origin != 0) return;
-  if (!mount_witness_.open(disk_, path_)) return;
-  Identity marked = marked_;
-  marked.end_mark = {.origin = mount_witness_.identity().origin};
-  static_cast<void>(write(std::move(marked)));
 }
 
 Status DataDirectory::confirm() {
@@ -201,12 +181,6 @@ Status DataDirectory::write(Identity identity) {
   Status written = write_identity(disk_, path_, identity);
   if (written) marked_ = std::move(identity);
   return written;
-}
-
-Status DataDirectory::set_defers_fsync(bool defers) {
-  Identity marked = marked_;
-  marked.defers_fsync = defers;
-  return write(std::move(marked));
 }
 
 Status DataDirectory::acknowledge_loss() {

@@ -4,7 +4,7 @@
 //   LOCK                   held while a node runs
 //   quoris.identity        node id, hash secret, how the node last ended (persistence/identity.h)
 //   quoris.ceiling         the version ceiling
-//   quoris.written         how far a member's log is written (persistence/end_mark.h)
+//   quoris.written         how far the log is written (persistence/end_mark.h)
 //   quoris.reserve         space for when the disk is full (persistence/reserve.h)
 //   quoris.manifest        the good snapshots, the beginning of the log (persistence/manifest.h)
 //   log-<position>.qlog    segments (persistence/segment.h)
@@ -63,11 +63,11 @@ class DataDirectory {
   // node last did. False if the system doesn't tell.
   [[nodiscard]] bool is_same_boot() const;
 
-  // Only a member's directory shows a copy or a new mount.
   [[nodiscard]] LastEnd last_end() const { return last_end_; }
 
-  // Returns true from a start after LastEnd::cache_lost under `appendfsync always` until confirm(),
-  // also across restarts. A disk that has gone back in time looks the same.
+  // Returns true from a start on files that are complete, but may have gone back in time, until
+  // confirm(), also across restarts. That is after LastEnd::cache_lost under `appendfsync always`,
+  // and after a clean end if the files have since been copied, remounted or through a reboot.
   [[nodiscard]] bool is_unconfirmed() const { return marked_.is_unconfirmed; }
 
   // Records that all replicas have been in sync. Blocks. REQUIRES: mark_running() was called.
@@ -79,7 +79,7 @@ class DataDirectory {
   // A node has served from it before. True as well if nobody can tell.
   [[nodiscard]] bool has_served() const;
 
-  // The previous run made changes without a log, or may have. Only for members of a cluster.
+  // The previous run made changes without a log, or may have.
   [[nodiscard]] bool was_unlogged() const;
 
   // The node is about to serve: from now on its end is not a clean one. The log is durable up to
@@ -97,15 +97,14 @@ class DataDirectory {
   // written any more. Blocks.
   [[nodiscard]] Status mark_clean(LogPosition end);
 
-  // These are the present values of the identity's fields. The two changes block.
-  [[nodiscard]] bool defers_fsync() const { return marked_.defers_fsync; }
-
+  // Returns true if a standalone node may have lost acknowledged writes, until acknowledge_loss().
   [[nodiscard]] bool has_possible_loss() const { return marked_.has_possible_loss; }
 
-  [[nodiscard]] Status set_defers_fsync(bool defers);
+  // The next write of the identity, which replaces the evidence, records the loss.
+  void note_possible_loss() { marked_.has_possible_loss = true; }
+
+  // Blocks.
   [[nodiscard]] Status acknowledge_loss();
-  // Lets a standalone node's next start notice a remount. Blocks the first time.
-  void watch_mount();
 
   // Locks the directory again if the lock's file was deleted, and blocks only then. Errors:
   // already_exists if another node has used it meanwhile; not_found if it was removed or moved.
@@ -119,8 +118,8 @@ class DataDirectory {
 
   [[nodiscard]] Status load(Rng& rng);
   [[nodiscard]] Status remove_leftovers();
-  [[nodiscard]] LastEnd find_last_end() const;
-  [[nodiscard]] bool notice_remount();
+  // Returns what has happened to the files since the last start, as if that run had been killed.
+  [[nodiscard]] LastEnd find_fate() const;
   [[nodiscard]] Status mark(std::optional<LogPosition> clean_end, LogPosition durable_end,
                             Awaited awaited);
   [[nodiscard]] Status write(Identity identity);
@@ -133,10 +132,6 @@ class DataDirectory {
   Manifest manifest_;
   store::Version ceiling_ = store::kNoVersion;
   LastEnd last_end_ = LastEnd::clean;
-  // A standalone node keeps no mark in this file. It records only the file's origin, and keeps the
-  // file mapped, so that its inode stays cached.
-  EndMark mount_witness_;
-  bool watches_mount_ = false;
   bool is_new_ = false;
 };
 

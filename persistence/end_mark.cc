@@ -1,11 +1,24 @@
 #include "persistence/end_mark.h"
 
+#include <array>
+#include <bit>
 #include <utility>
 
 #include "base/planted.h"
 #include "persistence/paths.h"
 
 namespace quoris::persistence {
+
+std::optional<LogRange> read_end_mark(Disk& disk, const std::string& directory) {
+  const auto file = disk.open(join(directory, kEndMarkName), Disk::Open::read);
+  using Words = std::array<uint64_t, MappedWords::kCount>;
+  std::array<char, sizeof(Words)> bytes{};
+  if (!file || !(*file)->read_at(0, bytes)) return std::nullopt;
+  const auto words = std::bit_cast<Words>(bytes);
+  if (words[EndMark::kOrigin] == 0) return std::nullopt;
+  return LogRange{.begin = LogPosition{words[EndMark::kBegin]},
+                  .end = LogPosition{words[EndMark::kEnd]}};
+}
 
 Status EndMark::open(Disk& disk, const std::string& directory) {
   words_.reset();

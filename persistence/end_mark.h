@@ -1,4 +1,4 @@
-// EndMark: quoris.written, in which a cluster member notes how far its log is written.
+// EndMark: quoris.written, in which a node notes how far its log is written.
 //
 // The log can't tell a write that a kill has torn, which nobody has acknowledged, from a file that
 // has lost its end. The mark can, because it is set before a write is acknowledged. It is never
@@ -10,6 +10,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,6 +34,9 @@ struct MarkIdentity {
   uint64_t file_id = 0;
   uint64_t origin = 0;
 };
+
+// Returns the range that the mark's run has written. Unlike EndMark::open(), it changes nothing.
+[[nodiscard]] std::optional<LogRange> read_end_mark(Disk& disk, const std::string& directory);
 
 class EndMark {
  public:
@@ -59,6 +63,8 @@ class EndMark {
   }
 
  private:
+  friend std::optional<LogRange> read_end_mark(Disk& disk, const std::string& directory);
+
   static constexpr size_t kOrigin = 0;
   static constexpr size_t kBegin = 1;
   static constexpr size_t kEnd = 2;

@@ -65,7 +65,6 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   }
   identity.node_id = *node_id;
   identity.boot_id = *boot_id;
-  identity.defers_fsync = record->find(kDefersFsync) != nullptr;
   identity.has_possible_loss = record->find(kPossibleLoss) != nullptr;
   uint64_t end = 0;
   if (record->get(kCleanEnd, end)) identity.clean_end = LogPosition{end};
@@ -75,6 +74,8 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   if (record->get(kAwaited, awaited) && awaited <= raw(Awaited::starting)) {
     identity.awaited = static_cast<Awaited>(awaited);
   }
+  // In format 14, this line was a standalone node's only record of its policy.
+  if (record->find(kDefersFsync) != nullptr) identity.awaited = Awaited::written;
   MarkIdentity mark;
   if (record->get(kEndMarkFile, mark.file_id) && record->get(kEndMarkOrigin, mark.origin)) {
     identity.end_mark = mark;
@@ -94,7 +95,6 @@ Status write_identity(Disk& disk, const std::string& directory, const Identity& 
   record.add(kNodeId, identity.node_id);
   record.add(kHashSecret, identity.secret.seed);
   record.add(kBootId, identity.boot_id);
-  if (identity.defers_fsync) record.add(kDefersFsync, uint64_t{1});
   if (identity.has_possible_loss) record.add(kPossibleLoss, uint64_t{1});
   if (identity.clean_end) record.add(kCleanEnd, raw(*identity.clean_end));
   if (raw(identity.durable_end) > 0) record.add(kDurableEnd, raw(identity.durable_end));

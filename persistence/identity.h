@@ -26,8 +26,7 @@ inline constexpr std::string_view kFunctionsName = "quoris.functions";
 // The users of such a node (config/stored_users.h).
 inline constexpr std::string_view kUsersName = "quoris.users";
 
-// How durable all acknowledged writes are, at the least. Known of nodes whose cluster keeps its
-// data together. Ordinals are persisted: append only.
+// How durable all acknowledged writes are, at the least. Ordinals are persisted: append only.
 enum class Awaited : uint8_t {
   nothing = 0,  // some changes may not be in the log at all
   written = 1,  // a killed process loses nothing, a power cut may take the log's end
@@ -51,12 +50,10 @@ struct Identity {
   // The log was durable up to here when the node last started.
   LogPosition durable_end{0};
   Awaited awaited = Awaited::nothing;  // in the life that is over
-  // These two concern only a standalone node. The first is set while acknowledged writes may lack
-  // their fsync. The second is set from a power cut in that state until an operator knows of it.
-  bool defers_fsync = false;
+  // Set from a standalone node's start without some acknowledged writes until an operator knows.
   bool has_possible_loss = false;
   MarkIdentity end_mark{};  // of the file that the last start has used
-  // A disk that was trusted has lost its cache, and some replica has not been in sync since.
+  // The files may have gone back in time, and some replica has not been in sync since.
   bool is_unconfirmed = false;
 
   // What it knows of how far the log is durable.

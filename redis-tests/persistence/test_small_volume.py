@@ -17,13 +17,24 @@ class OnSmallVolume(Server):
 
 @unittest.skipIf(quoris_is_oracle(), "Redis refuses deletes too")
 class SmallVolume(unittest.TestCase):
-    def test_deletes_make_room_on_a_full_volume(self):
+    def start(self):
         server = OnSmallVolume(QUORIS, started=False)
         if subprocess.run([*ENTER, "true"], cwd=server.folder, capture_output=True,
                           check=False).returncode != 0:
             self.skipTest("mount namespaces are not allowed here")
         server.start()
         self.addCleanup(server.stop)
+        return server
+
+    def test_a_volume_in_memory_is_reported_except_for_a_cache(self):
+        with self.start().client() as client:
+            wait_until(lambda: b"tmpfs" in client.call("INFO", "conditions"), "a notice")
+            self.assertIn(b"name=not-durable", client.call("INFO", "conditions"))
+            client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+            wait_until(lambda: b"not-durable" not in client.call("INFO", "conditions"), "it ends")
+
+    def test_deletes_make_room_on_a_full_volume(self):
+        server = self.start()
         value = os.urandom(100_000)
         with server.client() as client:
             self.assertRegex(client.ask("SET", "huge", value * 200).raw, b"^-MISCONF The disk")

@@ -152,6 +152,9 @@ class Disk {
 
   // As submit(), but on threads that other jobs can't occupy. Jobs may end in any order.
   virtual void submit_log(LogJob job, std::function<void(Status)> done) = 0;
+
+  // Returns true if the directory's files do not survive a reboot, as on tmpfs.
+  [[nodiscard]] virtual bool is_in_memory(const std::string& directory) = 0;
 };
 
 }  // namespace quoris

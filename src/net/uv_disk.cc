@@ -37,9 +37,10 @@ constexpr mode_t kDataMode = 0600;
 constexpr size_t kPiecesMax = 256;
 static_assert(kPiecesMax <= IOV_MAX);
 
-// The statfs types of btrfs, ZFS, bcachefs, F2FS, NILFS, tmpfs and ramfs.
-constexpr auto kNotInPlace = std::to_array<uint32_t>(
-    {0x9123683E, 0x2FC12FC1, 0xCA451A4E, 0xF2F52010, 0x3434, 0x01021994, 0x858458F6});
+// The statfs types of btrfs, ZFS, bcachefs, F2FS and NILFS, and those of tmpfs and ramfs.
+constexpr auto kCopyOnWrite =
+    std::to_array<uint32_t>({0x9123683E, 0x2FC12FC1, 0xCA451A4E, 0xF2F52010, 0x3434});
+constexpr auto kInMemory = std::to_array<uint32_t>({0x01021994, 0x858458F6});
 
 // Direct reads are aligned to this, and copied in pieces of the second size.
 constexpr size_t kDirectBlockBytes = 4096;
@@ -53,6 +54,13 @@ thread_local bool is_pool_thread = false;
   Error found = os_error(what, error);
   if (error == EIO || error == EBADMSG || error == EUCLEAN) found.code = Errc::corrupt;
   return found;
+}
+
+// Returns 0 after an error.
+uint32_t file_system_type(const std::string& directory) {
+  struct statfs state = {};
+  if (retried([&] { return statfs(directory.c_str(), &state); }) != 0) return 0;
+  return static_cast<uint32_t>(state.f_type);
 }
 
 // The pieces that are left to be written, as pwritev wants them.
@@ -358,9 +366,13 @@ Result<uint64_t> UvDisk::free_bytes(const std::string& directory) {
 }
 
 bool UvDisk::overwrites_in_place(const std::string& directory) {
-  struct statfs state = {};
-  return retried([&] { return statfs(directory.c_str(), &state); }) == 0 &&
-         std::ranges::count(kNotInPlace, static_cast<uint32_t>(state.f_type)) == 0;
+  const uint32_t type = file_system_type(directory);
+  return type != 0 && !std::ranges::contains(kCopyOnWrite, type) &&
+         !std::ranges::contains(kInMemory, type);
+}
+
+bool UvDisk::is_in_memory(const std::string& directory) {
+  return std::ranges::contains(kInMemory, file_system_type(directory));
 }
 
 Result<std::unique_ptr<DirectoryLock>> UvDisk::lock(const std::string& directory) {

@@ -45,6 +45,7 @@ class UvDisk final : public Disk {
   [[nodiscard]] Status sync_directory(const std::string& path) override;
   [[nodiscard]] Result<uint64_t> free_bytes(const std::string& directory) override;
   [[nodiscard]] bool overwrites_in_place(const std::string& directory) override;
+  [[nodiscard]] bool is_in_memory(const std::string& directory) override;
 
   // By a lock on the file LOCK in it, which holds the owner's process id and stays there.
   [[nodiscard]] Result<std::unique_ptr<DirectoryLock>> lock(const std::string& directory) override;

@@ -295,7 +295,6 @@ void Node::settings_changed() {
   storage_.settings_changed();
   connections_.client_memory().settings_changed();
   storage_.durability().settings_changed();
-  fsync_policy_.record(modules_);
   exec_.rights().settings_changed();
   replicaof_->update_gate();
   if (shared_data_ != nullptr) {

@@ -7,6 +7,7 @@
 #include "persistence/segment.h"
 #include "persistence/snapshot_format.h"
 #include "sim/env/sim_env.h"
+#include "tests/fails_with.h"
 
 namespace quoris::persistence {
 
@@ -130,6 +131,30 @@ TEST_CASE("data directory: how the last life ended", "[persistence]") {
   bench.disk().crash(bench.rng);
   REQUIRE((*bench.open())->identity().clean_end == LogPosition{77});
   REQUIRE((*bench.open())->identity().synced() == LogPosition{77});
+}
+
+TEST_CASE("data directory: a stopped node's files are unconfirmed unless they stayed in place",
+          "[persistence]") {
+  fails_with("restore: a stopped node's volume is trusted");
+  Bench bench;
+  {
+    const auto directory = bench.open();
+    EndMark mark;
+    REQUIRE(mark.open(bench.disk(), kPath));
+    mark.begin({.begin = LogPosition{0}, .end = LogPosition{0}});
+    (*directory)->use_end_mark(mark.identity());
+    REQUIRE((*directory)->mark_running(LogPosition{0}, Awaited::written));
+    REQUIRE((*directory)->mark_clean(LogPosition{0}));
+  }
+  REQUIRE_FALSE((*bench.open())->is_unconfirmed());
+  SECTION("a reboot") { bench.disk().crash(bench.rng); }
+  SECTION("a remount") { bench.disk().remount(bench.rng); }
+  SECTION("a copy") {
+    const std::string path = join(kPath, kEndMarkName);
+    bench.disk().put(path, bench.disk().content(path).value_or(""));
+  }
+  CHECK((*bench.open())->is_unconfirmed());
+  CHECK((*bench.open())->last_end() == LastEnd::clean);
 }
 
 TEST_CASE("data directory: an interrupted start is not a run without a log", "[persistence]") {

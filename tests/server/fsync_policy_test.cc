@@ -3,6 +3,8 @@
 #include <catch2/catch.hpp>
 
 #include "monitoring/verdict/verdict.h"
+#include "persistence/check.h"
+#include "persistence/paths.h"
 #include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
@@ -68,7 +70,6 @@ TEST_CASE("fsync policy: a standalone node reports a power cut until it is ackno
 }
 
 TEST_CASE("fsync policy: a standalone node reports a remount") {
-  fails_with("loss: a standalone node misses a remount");
   DurableMachine machine;
   machine.set("appendfsync", "everysec");
   REQUIRE(machine.start());
@@ -80,6 +81,35 @@ TEST_CASE("fsync policy: a standalone node reports a remount") {
   machine.kill();
   REQUIRE(machine.start());
   CHECK(verdict_at(machine).is_green());
+}
+
+TEST_CASE("fsync policy: a standalone node reports the lost end of its log") {
+  fails_with("loss: a standalone node ignores its end mark");
+  const bool is_lost = GENERATE(false, true);
+  DurableMachine machine;
+  machine.set("appendfsync", GENERATE("always", "everysec"));
+  REQUIRE(machine.start());
+  REQUIRE(machine.ask({"SET", "kept", "1"}) == kOk);
+  const persistence::AppendLog::Start log =
+      machine.node().storage().durability().written_segments();
+  REQUIRE(machine.ask({"SET", "last", "1"}) == kOk);
+  machine.kill();
+  if (is_lost) {
+    const persistence::LogPosition begin = log.segments.back().begin;
+    machine.disk().cut_off(
+        persistence::join(DurableMachine::kDirectory, persistence::segment_name(begin)),
+        persistence::segment_offset(begin, log.end));
+  }
+  std::string said;
+  REQUIRE(persistence::check_directory(machine.disk(), DurableMachine::kDirectory,
+                                       [&said](std::string_view line) { said += line; }));
+  CHECK(has(said, "WRITES ARE MISSING") == is_lost);
+  for (int life = 0; life < 2; ++life) {
+    REQUIRE(machine.start());
+    CHECK(machine.ask({"EXISTS", "kept", "last"}) == (is_lost ? ":1\r\n" : ":2\r\n"));
+    CHECK(verdict_at(machine).has(Condition::possible_loss) == is_lost);
+    machine.kill();
+  }
 }
 
 TEST_CASE("fsync policy: a kill, or a power cut after a stop, is no loss") {
@@ -98,7 +128,6 @@ TEST_CASE("fsync policy: a kill, or a power cut after a stop, is no loss") {
 }
 
 TEST_CASE("fsync policy: `always` counts once the earlier writes are fsynced") {
-  fails_with("loss: a standalone node counts as durable before its fsync");
   const bool is_synced = GENERATE(false, true);
   DurableMachine machine;
   machine.set("appendfsync", "no");

@@ -149,7 +149,7 @@ void RollCall::end_wait_if_due(const raft::Raft& raft) {
     state_ = State::voting;
   } else if (elapsed_us() >= kRollCallUs && !std::exchange(has_logged_, true)) {
     context_.log.write(LogLevel::notice,
-                       "cluster: this node has lost power or was restored, so it waits up to {} s "
+                       "cluster: this node has rebooted or was restored, so it waits up to {} s "
                        "for node {} before it votes",
                        wait_us() / kUsPerSecond, raw(*missing));
   }

@@ -209,8 +209,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "possible-loss",
      .severity = Severity::warning,
      .scope = ConditionScope::view,
-     .cause = "acknowledged writes may have been lost with most of their replicas, or in a power "
-              "cut without `appendfsync always`",
+     .cause = "acknowledged writes may have been lost with most of their replicas, with the end "
+              "of a log, or in a power cut without `appendfsync always`",
      .remedy = "Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`."},
     {.id = Condition::possible_loss_tolerated,
      .name = "possible-loss-tolerated",
@@ -223,8 +223,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::notice,
      .scope = ConditionScope::cluster,
      .cause = "a node that is no cache acknowledges writes before they are on disk",
-     .remedy = "Set `appendonly yes` and `appendfsync always` on every node, or an `allkeys` "
-               "`maxmemory-policy` for a cache."},
+     .remedy = "Set `appendonly yes` and `appendfsync always` on every node, and keep `data-dir` "
+               "off tmpfs. For a cache, set an `allkeys` `maxmemory-policy`."},
     {.id = Condition::newcomer_waiting,
      .name = "newcomer-waiting",
      .severity = Severity::warning,

@@ -49,9 +49,15 @@ SyncPolicy policy_of(AppendFsync setting) {
   return SyncPolicy::never;
 }
 
-bool removes(const store::Mutation& mutation) {
-  return mutation.kind == store::MutationKind::remove ||
-         mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::swap;
+// Returns the version of the write by which the mutation leaves a key absent, if it does. An expiry
+// needs no fsync of its own, but the write that has set the TTL does.
+store::Version removal_version(const store::Mutation& mutation) {
+  using Kind = store::MutationKind;
+  if (mutation.kind == Kind::expire && !QUORIS_PLANTED("server: a read shows an unsynced expiry"))
+    return mutation.base_version;
+  const bool removes =
+      mutation.kind == Kind::remove || mutation.kind == Kind::flush || mutation.kind == Kind::swap;
+  return removes ? mutation.version : store::kNoVersion;
 }
 
 bool is_transition(Durability::Phase from, Durability::Phase to) {
@@ -190,8 +196,8 @@ void Durability::end_loading() {
   // One that is never used brings the clock to the present, and so the ceiling past it.
   Status status = ceiling_->raise_now(storage_.store().versions().next(runtime_.data_time_ms()));
   const bool is_logged = runtime_.values().appendonly;
-  const bool has_end_mark = status && runtime_.cluster() != nullptr && judge_log_tail();
-  if (runtime_.cluster() != nullptr) awaited_marked_ = awaited_at_start();
+  const bool has_end_mark = status && judge_log_tail();
+  awaited_marked_ = awaited_at_start();
   if (status) status = directory_->mark_running(report.log.end, awaited_marked_);
   if (status) {
     status = saving_.set_log_end(is_logged ? std::nullopt : std::optional(report.log.end));
@@ -408,7 +414,7 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
   if (log_->room() == 0) [[unlikely]]
     update_gate();
   for (const store::Mutation& mutation : batch) {
-    if (removes(mutation)) last_removal_ = std::max(last_removal_, mutation.version);
+    last_removal_ = std::max(last_removal_, removal_version(mutation));
     if (mutation.kind == store::MutationKind::swap) last_swap_ = mutation.version;
     // A resync or a move also flushes a replica, but its batch ends with the replica's state.
     if (mutation.kind == store::MutationKind::flush &&

@@ -1,4 +1,4 @@
-// Durability: what a member's next start may conclude from its files.
+// Durability: what a node's next start may conclude from its files.
 // docs/internals/storage.md, "Trust after a start".
 #include <algorithm>
 #include <utility>
@@ -14,6 +14,21 @@ namespace quoris::server {
 using persistence::Awaited;
 using persistence::LastEnd;
 using persistence::LogTail;
+
+namespace {
+
+// Returns true if acknowledged writes may be missing. A run without a log has promised nothing.
+bool may_lack_writes(const persistence::DataDirectory& directory, LogTail tail,
+                     bool is_mark_beyond) {
+  if (directory.was_unlogged()) return false;
+  if (tail == LogTail::shortened || (tail == LogTail::copied && is_mark_beyond))
+    return !QUORIS_PLANTED("loss: a standalone node ignores its end mark");
+  const bool has_lost_cache =
+      directory.last_end() == LastEnd::cache_lost || directory.last_end() == LastEnd::copied;
+  return has_lost_cache && directory.identity().awaited == Awaited::written;
+}
+
+}  // namespace
 
 // Returns false if this run can't keep an end mark.
 bool Durability::judge_log_tail() {
@@ -41,17 +56,23 @@ bool Durability::judge_log_tail() {
         end_mark_.is_beyond(run) && !QUORIS_PLANTED("loss: a reboot hides a damaged tail");
     report_->tail = is_damaged ? LogTail::shortened : LogTail::complete;
   }
-  if (report_->tail == LogTail::shortened) {
+  const bool is_standalone = runtime_.cluster() == nullptr;
+  if (is_standalone && may_lack_writes(*directory_, report_->tail, end_mark_.is_beyond(run)))
+    directory_->note_possible_loss();
+  if (report_->tail == LogTail::shortened && !directory_->was_unlogged()) {
     runtime_.log().write(
         LogLevel::warning,
-        "the append-only log is shorter than this node left it. The node needs the other replicas "
-        "for the missing writes. Check the disk");
+        "the append-only log is shorter than this node left it. {}. Check the disk",
+        is_standalone ? "The last writes are lost"
+                      : "The node needs the other replicas for the missing writes");
   }
   return opened.has_value();
 }
 
 // What the next start may rely on if this one is interrupted.
 Awaited Durability::awaited_at_start() const {
+  // A standalone node's doubt goes into the identity, in the same write as this value.
+  if (runtime_.cluster() == nullptr) return awaited();
   if (awaited() == Awaited::nothing || directory_->was_unlogged() || report_->log.follows_repair)
     return Awaited::nothing;
   // With a complete log, this start has no doubt to record first.
@@ -107,7 +128,8 @@ void Durability::note_awaited() {
       !QUORIS_PLANTED("loss: a stronger policy counts before earlier writes are fsynced")) {
     weaker_until_ = std::max(weaker_until_, end_of_turn());
   }
-  if (wanted == awaited_marked_ || runtime_.replication() == nullptr) return;
+  if (wanted == awaited_marked_) return;
+  if (runtime_.cluster() != nullptr && runtime_.replication() == nullptr) return;
   const bool is_weaker = wanted == Awaited::nothing || awaited_marked_ == Awaited::synced;
   if (!is_weaker && (!is_log_complete() || log_->synced() < weaker_until_)) return;
   if (awaited_marked_ == Awaited::written && wanted == Awaited::synced &&
@@ -129,7 +151,9 @@ void Durability::note_awaited() {
 void Durability::note_confirmed() {
   if (!is_ready() || is_finishing_ || !directory_->is_unconfirmed()) return;
   const member::Replication* const replication = runtime_.replication();
-  if (replication == nullptr || replication->has_unconfirmed_replicas()) return;
+  const bool awaits_peers = replication == nullptr ? runtime_.cluster() != nullptr
+                                                   : replication->has_unconfirmed_replicas();
+  if (awaits_peers) return;
   static_cast<void>(directory_->confirm());
 }
 

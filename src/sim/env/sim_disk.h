@@ -86,6 +86,8 @@ class SimDisk final : public Disk {
     return !is_copy_on_write_;
   }
 
+  [[nodiscard]] bool is_in_memory(const std::string& /*directory*/) override { return false; }
+
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
   void submit_log(LogJob job, std::function<void(Status)> done) override;
 
