@@ -134,6 +134,7 @@ MARKS = {
         "test_cluster_segments.Handover.*",
         "test_failover.Soak.*",
         "test_guarantees.*two_nodes*",
+        "test_held_fsync.Sharded.*",
         "test_history.Bank.*",
         "test_history.ShardedFaults.*",
         "test_live_migration.Sharded.*",

@@ -22,7 +22,8 @@
  *
  * Also: /proc/sys/kernel/random/boot_id reads as POWER_CUT_BOOT_ID, if that is set. And a file
  * POWER_CUT_SIDE/faults makes calls on those files fail or slow: lines `write|sync <errno> <ms>`,
- * errno 0 for slow only. A write that fails takes half of its bytes first, call by call.
+ * errno 0 for slow only, ms -1 to wait until that file is removed.
+ * A write that fails takes half of its bytes first, call by call.
  */
 #define _GNU_SOURCE
 #include <dirent.h>
@@ -260,7 +261,8 @@ static bool has_fault(const char* call, int fd) {
   bool fails = false;
   for (int error, wait_ms; fscanf(faults, "%15s %d %d", name, &error, &wait_ms) == 3;) {
     if (strcmp(name, call) != 0) continue;
-    usleep((useconds_t)wait_ms * 1000);
+    while (wait_ms < 0 && access(path, F_OK) == 0) usleep(1000);
+    if (wait_ms > 0) usleep((useconds_t)wait_ms * 1000);
     if ((fails = error != 0)) errno = error;
     break;
   }

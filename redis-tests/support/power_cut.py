@@ -49,6 +49,10 @@ class PowerCut:
             file.write(f"{call} {error} {wait_ms}\n")
         os.replace(fresh, os.path.join(self.side, "faults"))
 
+    def hold_syncs(self):
+        """No fsync returns until heal()."""
+        self.fail("sync", wait_ms=-1)
+
     def heal(self):
         os.remove(os.path.join(self.side, "faults"))
 

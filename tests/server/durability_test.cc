@@ -318,22 +318,6 @@ TEST_CASE(
   CHECK(machine.ask({"MGET", "a", "n", "b"}) == "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n1\r\n");
 }
 
-TEST_CASE("durability: a message before a reply that is given up reaches its reader",
-          "[durability]") {
-  Machine machine;
-  machine.set("appendfsync", "always");
-  machine.set("notify-keyspace-events", "K$");
-  REQUIRE(machine.start());
-  auto client = machine.connect();
-  CHECK_FALSE(machine.ask(client, {"HELLO", "3"}).empty());
-  CHECK_FALSE(machine.ask(client, {"SUBSCRIBE", "__keyspace@0__:a"}).empty());
-  machine.disk().fail(Operation::sync, {.code = Errc::io, .count = 1'000});
-  CHECK(machine.at_once(client, {"SET", "a", "1"}).empty());
-  machine.advance_ms(2'100);
-  CHECK(in_short(client.received()) ==
-        ">3\r\n$7\r\nmessage\r\n$16\r\n__keyspace@0__:a\r\n$3\r\nset\r\n-UNCERTAIN\r\n");
-}
-
 TEST_CASE("durability: a disk that says nothing for ten seconds counts as one that fails",
           "[durability]") {
   Machine machine;

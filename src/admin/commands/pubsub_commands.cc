@@ -248,7 +248,7 @@ void publish_message(NodeContext& context, PubSub::Kind kind) {
   if (!pubsub.admit(context.session(), kind, channel, context.argument(2))) {
     return context.reply().error(kNoMemoryForCommand);
   }
-  uint64_t receivers = pubsub.publish(kind, channel, context.argument(2));
+  uint64_t receivers = pubsub.publish_for(context.session(), kind, channel, context.argument(2));
   if (const RemoteSubscribers* const remote = counted_remote_subscribers(context)) {
     receivers += remote->receivers(kind, channel);
   }

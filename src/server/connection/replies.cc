@@ -29,6 +29,11 @@ void prefetch_ahead(std::span<Session* const> sessions) {
   store::prefetch_head(&sessions[1]->stream(), store::kCacheLine);
 }
 
+// Resolves Durability::kThisTurn. The log may end in a frame of its own, whose fsync wakes nobody.
+Replies::Position end_of_changes(const Durability& durability) {
+  return std::min(durability.awaited_by_all(), durability.end_of_turn());
+}
+
 }  // namespace
 
 // --- slots --------------------------------------------------------------------------------------
@@ -229,6 +234,21 @@ bool Replies::admit_message(Session& session, size_t bytes) {
                                                          ClientMemory::Use::message);
 }
 
+void Replies::hold_message(Session& session) {
+  if (QUORIS_PLANTED("server: a message leaves before the log has its write")) return;
+  session.hold_output(Durability::kThisTurn);
+  session.output().has_held_message = true;
+}
+
+// An error can't take a message's place, so the subscriber learns of the gap by a disconnection.
+void Replies::drop_held_messages(Session& session) {
+  runtime_.log().write(LogLevel::warning,
+                       "closing subscriber id={} addr={}: its messages announce writes that are "
+                       "not on disk. Check the disk and its free space",
+                       raw(session.id()), session.stream().peer_address());
+  session.close_now();
+}
+
 void Replies::begin_reply(Session& session) { session.subscriptions()->hold_reply(session.out()); }
 
 void Replies::end_reply(Session& session) {
@@ -295,7 +315,7 @@ void Replies::flush(Session& session) {
   runtime_.stats().lasting.recent_output.note(session.output_memory(),
                                               runtime_.now_us() / 1'000'000);
   Position awaits = output.bytes.empty() ? Position{0} : session.take_awaited();
-  if (awaits == Durability::kThisTurn) awaits = durability.end_of_turn();
+  if (awaits == Durability::kThisTurn) awaits = end_of_changes(durability);
   if (QUORIS_PLANTED("server: a reply leaves before the log has it")) awaits = {};
   if (output.queue || output.is_withheld || awaits > durability.acknowledged()) [[unlikely]] {
     // In their order: none leaves before those in front of it.
@@ -303,11 +323,12 @@ void Replies::flush(Session& session) {
     if (!output.bytes.empty()) {
       queue.add_text(std::move(output.bytes), awaits, std::exchange(output.awaiting, {}));
     }
-    queue.end_turn(durability.end_of_turn());
+    queue.end_turn(end_of_changes(durability));
     if (!output.is_withheld) send_ready(session);
   } else {
     send(session, std::move(output.bytes));
     output.awaiting.clear();
+    output.has_held_message = false;
   }
   output.bytes.clear();
   check_limit(session);
@@ -332,7 +353,7 @@ void Replies::send_ready(Session& session) {
   SessionOutput& output = session.output();
   ByteChain ready;
   const Durability& durability = storage_.durability();
-  if (durability.gives_up()) [[unlikely]] {
+  if (durability.gives_up() && !output.has_held_message) [[unlikely]] {
     const std::string error = durability.uncertainty();
     const size_t replies = output.queue->take_uncertain(durability.acknowledged(), error, ready);
     for (size_t i = 0; i < replies; ++i) runtime_.count_error(error.substr(0, error.find(' ')));
@@ -340,6 +361,8 @@ void Replies::send_ready(Session& session) {
     output.queue->take_ready(durability.acknowledged(), ready);
   }
   if (!ready.empty()) send(session, std::move(ready));
+  if (durability.gives_up() && output.queue->is_front_filled()) [[unlikely]]
+    return drop_held_messages(session);
   if (output.queue->is_cut()) [[unlikely]] {
     end_delay(session);
     if (session.drops_output() || session.stream().unsent() == 0) return session.close_now();
@@ -351,6 +374,7 @@ void Replies::send_ready(Session& session) {
   if (output.queue->empty()) {
     next_part_ = std::max(next_part_, output.queue->end());
     output.queue.reset();
+    output.has_held_message = false;
   } else if (output.queue->is_front_filled() && !std::exchange(output.is_held, true)) {
     held_.push_back(session.id());
   }

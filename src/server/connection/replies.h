@@ -143,6 +143,10 @@ class Replies {
   // session has been closed.
   [[nodiscard]] bool admit_message(Session& session, size_t bytes);
 
+  // The message that is added to the session's inbox() waits for the log, as the reply to a write
+  // does. If the disk fails for so long that replies become -UNCERTAIN, the session is closed.
+  static void hold_message(Session& session);
+
   // --- messages to a session whose own command runs ---------------------------------------------
   // They come before the command's reply, never within it, and before the slots that it opens.
   // REQUIRES: the session has subscriptions.
@@ -163,6 +167,7 @@ class Replies {
   [[nodiscard]] bool admit_reply(SlotId slot, size_t bytes);
   void report_refusal(SlotId slot, std::string_view error);
   void send_ready(Session& session);
+  void drop_held_messages(Session& session);
   [[nodiscard]] ReplyQueue& queue_of(Session& session);
   void note_room(Session& session);
 

@@ -84,6 +84,7 @@ struct SessionOutput {
   bool is_held = false;        // stands in its list of sessions that wait for the log
   bool is_withheld = false;    // nothing is sent until Replies::resume()
   bool awaits_resume = false;  // the session's commands wait until then too
+  bool has_held_message = false;       // from Replies::hold_message() until all its output has left
   std::unique_ptr<ByteChain> delayed;  // its latest write, during Replies::delay_last_write()
 };
 

@@ -122,6 +122,16 @@ size_t PubSub::publish(Kind kind, std::string_view channel, std::string_view mes
   return route(request_db(), kind, channel, message);
 }
 
+size_t PubSub::publish_for(Session& publisher, Kind kind, std::string_view channel,
+                           std::string_view message) {
+  // A transaction may still write, and a link's writes may have come through another session.
+  is_unrelated_ = !publisher.in_exec() && !publisher.is_inner &&
+                  publisher.awaited() == Replies::Position{0} && !publisher.output().queue;
+  const size_t sent = publish(kind, channel, message);
+  is_unrelated_ = false;
+  return sent;
+}
+
 void PubSub::publish_event(DbIndex db, std::string_view channel, std::string_view message) {
   route(db, Kind::channel, channel, message);
 }
@@ -313,11 +323,14 @@ size_t PubSub::send(const Subscribers& subscribers, std::initializer_list<std::s
   if (bytes < ByteChain::kChunkSize) write_parts(body);
   std::vector<std::string_view> pieces;
   body.pieces(pieces, SIZE_MAX);
+  // A member's messages have passed the Gate.
+  const bool awaits_log = runtime_.replication() == nullptr && !is_unrelated_;
   size_t sent = 0;
   for (const auto& [id, session] : subscribers) {
     if (session->closes_now()) continue;
     ++sent;
     if (session->closing() || !connections_.replies().admit_message(*session, bytes)) continue;
+    if (awaits_log) Replies::hold_message(*session);
     ByteChain& out = session->subscriptions()->inbox(session->out());
     resp::ReplyWriter(out, session->protocol).push(parts.size());
     for (const std::string_view piece : pieces) out.append(piece);

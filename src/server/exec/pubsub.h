@@ -4,6 +4,7 @@
 // are made once, whatever the number of subscribers. A slow subscriber delays nobody and is
 // closed at client-output-buffer-limit's `pubsub`, or by the memory budget. So is a subscriber
 // whose message had to be dropped.
+// On a standalone node, a message that may announce a write waits in that output for the log.
 // Everything that a reply shows is in the order of the names.
 #pragma once
 
@@ -54,6 +55,10 @@ class PubSub final : private MemoryHolders {
   // Sends to subscribers of all nodes. Returns how many messages were sent to those of this one; a
   // session whose patterns match as well gets several.
   size_t publish(Kind kind, std::string_view channel, std::string_view message);
+
+  // Like publish(), for a client's PUBLISH. Its message doesn't wait for other clients' writes.
+  size_t publish_for(Session& publisher, Kind kind, std::string_view channel,
+                     std::string_view message);
 
   // Returns false if the copies of the session's message don't fit into memory.
   [[nodiscard]] bool admit(Session& session, Kind kind, std::string_view channel,
@@ -205,6 +210,7 @@ class PubSub final : private MemoryHolders {
   Request request_;
   bool is_muted_ = false;
   bool is_holding_ = false;
+  bool is_unrelated_ = false;  // the message being sent follows from no unacknowledged write
   std::vector<Held> held_;
   std::string held_bytes_;
 };

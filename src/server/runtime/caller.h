@@ -100,6 +100,11 @@ class Caller {
   // the reply leaves.
   void await_log(Position position) {
     reply_awaits_ = reply_awaits_ || position > Position{0};
+    hold_output(position);
+  }
+
+  // Like await_log(), for output that is no reply.
+  void hold_output(Position position) {
     if (position > awaits_) awaits_ = position;
   }
 

@@ -24,7 +24,10 @@ constexpr size_t kLentValueBytesMin = 256;
 Entry* Writer::look_up(const HashedKey& key) {
   if (store_.observer() != nullptr) [[unlikely]]
     store_.observer()->on_key(db_, key);
-  return keyspace_.find(key);
+  Entry* const entry = keyspace_.find(key);
+  // An entry that counts as expired is observed too, because a recent write may have set its TTL.
+  observe(entry);
+  return entry;
 }
 
 Entry* Writer::find_live(const HashedKey& key) {
@@ -84,7 +87,6 @@ Entry* Writer::find_for_read(const HashedKey& key, LookupFlags flags) {
   if (entry == nullptr && !has(flags, LookupFlags::no_event)) {
     notify(EventClass::key_miss, "keymiss", key.bytes);
   }
-  observe(entry);
   if (!has(flags, LookupFlags::no_stats)) ++(entry != nullptr ? stats_.hits : stats_.misses);
   if (entry != nullptr && !has(flags, LookupFlags::no_touch)) touch(*entry);
   return entry;
@@ -97,7 +99,6 @@ Entry* Writer::find_for_write(const HashedKey& key) {
     constexpr size_t kWorkMax = 1024;
     if (expired_keys_ != ExpiredKeys::keep) entry = expire_fields(key, *entry, kWorkMax);
   }
-  observe(entry);
   if (entry != nullptr) touch(*entry);
   return entry;
 }
@@ -213,7 +214,6 @@ Entry& Writer::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_
 
 bool Writer::remove(const HashedKey& key) {
   Entry* entry = find_live(key);
-  observe(entry);
   if (entry == nullptr) return false;
   tell_of_end(entry);
   emit({.kind = MutationKind::remove,
