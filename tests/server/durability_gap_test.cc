@@ -365,9 +365,10 @@ TEST_CASE("gap: `appendonly` comes back while the log is being closed", "[server
   REQUIRE(machine.start("yes"));
   machine.append("a");
   machine.advance_ms(2'000);
-  machine.env.disk().fail(sim::SimDisk::Operation::rename, {.count = 2});
+  machine.env.disk().fail(sim::SimDisk::Operation::rename, {.count = 1'000});
   machine.set("appendonly", "no");
   machine.advance_ms(1'100);
+  machine.env.disk().stop_failing(sim::SimDisk::Operation::rename);
   REQUIRE(machine.node().storage().durability().is_closing_log());
   machine.append("b");
   machine.set("appendonly", "yes");
@@ -385,9 +386,10 @@ TEST_CASE("gap: where the log ends is told as soon as the manifest can be", "[se
   REQUIRE(machine.start("yes"));
   machine.append("a");
   machine.advance_ms(2'000);
-  machine.env.disk().fail(sim::SimDisk::Operation::rename, {});
+  machine.env.disk().fail(sim::SimDisk::Operation::rename, {.count = 1'000});
   machine.set("appendonly", "no");
   machine.advance_ms(1'000);
+  machine.env.disk().stop_failing(sim::SimDisk::Operation::rename);
   REQUIRE(machine.node().storage().durability().log() != nullptr);
   CHECK_FALSE(machine.manifest().log_end);
   machine.append("b");

@@ -287,7 +287,11 @@ TEST_CASE("standby: a new history of Redis needs half of the keys that live", "[
 
 TEST_CASE("standby: a restart doesn't end the refusal of an emptied Redis", "[replica]") {
   fails_with("server: a restart ends a link's refusal");
-  Standby standby("-ERR unknown");
+  // A node that follows Redis by its configuration has no stored role yet.
+  Standby standby(Standby::Unlinked{}, "-ERR unknown");
+  standby.configure_source();
+  standby.await_psync();
+  standby.offer_copy(kId, "0");
   standby.source.hang_up();
   standby.await_psync();
   const std::string file = replica_test::dump({{"session", "1"}});
