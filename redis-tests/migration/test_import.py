@@ -165,8 +165,8 @@ class ImportTest(unittest.TestCase):
             file.write(b"\xff" * 50)
         self.assertRegex(self.imported(path, status=1), r"dump\.rdb: .*at byte \d+")
         with open(path, "wb") as file:
-            file.write(b"REDIS0016\xf1")
-        self.assertIn("the opcode 241 (KEY_NOEVICT)",
+            file.write(b"REDIS0018\xf0")
+        self.assertIn("the unknown type or opcode 240",
                       self.imported(path, status=1, options=["--replace"]))
         self.assertIn("cannot open", self.imported(path + ".missing", status=1))
 
@@ -184,6 +184,20 @@ class ImportTest(unittest.TestCase):
         with self.target.client() as client:
             self.assertEqual(client.call("HMGET", "ann", "age", "name"), [b"42", b"Ann"])
             self.assertEqual(client.call("HGETALL", "bob"), [b"name", b"Bob"])
+
+    def test_a_file_of_redis_8_12(self):
+        time = (2**42).to_bytes(8, "little")
+        listpack = b"\x0c\0\0\0\x02\0\x81a\x02\x00\x01\xff"
+        keys = (b"\xf1\x00\x07blessed\x01x", b"\x21\x04bits\x09\x03abc",
+                b"\x22\x05small" + time + b"\x0c" + listpack,
+                b"\x23\x05large" + time + b"\x02\x01\x01a\x00\x01b",
+                b"\x24\x04rate\x81" + time, b"\x00\x05plain\x01x")
+        path = self.file("redis.rdb", b"REDIS0017" + b"".join(keys) + b"\xff" + bytes(8))
+        said = self.imported(path, status=SOME_LEFT_OUT)
+        for line in ('eviction (BLESS), 1 time: "blessed"', 'a compressed bitmap, 1 time: "bits"',
+                     "a set with expiring members, 2 times", '(GCRA), 1 time: "rate"'):
+            self.assertIn(line, said)
+        self.assertEqual(self.keys(), [b"blessed", b"plain"])
 
     def test_files_of_other_kinds_are_refused(self):
         log = log_of((b"SET", b"a", b"x"))

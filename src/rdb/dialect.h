@@ -2,6 +2,7 @@
 //
 // Redis and Valkey encode the TTLs of hash fields differently. Redis 8.8 and Valkey 9.1 changed the
 // end of some listpack elements (store::has_two_back_lengths) without a new RDB version.
+// Redis 8.8.5 and 8.10.4 and Valkey 9.1.3 went back to the older form, and read both.
 #pragma once
 
 #include <cstdint>

@@ -6,6 +6,7 @@
 namespace quoris::rdb {
 
 enum FileCode : uint8_t {
+  key_blessed = 241,  // of Redis 8.12: the next key is never evicted
   // Valkey has other opcodes with these two numbers.
   template_of_hashes = 242,  // of Redis 8.10
   key_metadata = 243,        // of Redis 8.6

@@ -161,6 +161,10 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       if (!skip_key_metadata(reader_)) return Found::damage;
       key.value.lacks = "a module's key metadata";
       return Found::note_on_key;
+    case key_blessed:
+      if (is_of_valkey()) return Found::key;
+      key.value.lacks = "a key's protection from eviction (BLESS)";
+      return Found::note_on_key;
     case template_of_hashes:
       if (is_of_valkey()) return Found::key;
       hash_templates_.add(reader_);

@@ -16,6 +16,11 @@ namespace {
 
 constexpr uint8_t kPathHash = 23;  // of Valkey 9.2
 constexpr uint8_t kArray = 28;     // of Redis 8.8
+// Of Redis 8.12.
+constexpr uint8_t kCompressedBitmap = 33;
+constexpr uint8_t kTimedSetListpack = 34;
+constexpr uint8_t kTimedSet = 35;
+constexpr uint8_t kRateLimiter = 36;
 
 struct NamedOpcode {
   bool is_of_valkey;
@@ -24,7 +29,6 @@ struct NamedOpcode {
 };
 
 constexpr NamedOpcode kUnskippableOpcodes[] = {
-    {false, 241, "KEY_NOEVICT"},
     {false, function_of_7_0_rc, "FUNCTION_PRE_GA"},
     {true, 242, "UPDATE, a write during a forkless sync"},
     {true, 243, "SLOT_IMPORT, an unfinished slot migration"},
@@ -76,11 +80,35 @@ std::string leave_out_path_hash(ByteReader& reader) {
   return reader.is_good() ? "a path hash" : "";
 }
 
+// The earliest time; then a listpack, or the number of members and each behind its time.
+std::string leave_out_timed_set(ByteReader& reader, bool is_listpack) {
+  reader.take(sizeof(int64_t));
+  for (uint64_t left = is_listpack ? 1 : read_length(reader); left > 0 && reader.is_good();
+       --left) {
+    if (!is_listpack) skip_lengths(reader, 1);
+    skip_string(reader);
+  }
+  return reader.is_good() ? "a set with expiring members" : "";
+}
+
+// The length in bytes, and the bitmap in Roaring's portable format.
+std::string leave_out_bitmap(ByteReader& reader) {
+  skip_lengths(reader, 1);
+  skip_string(reader);
+  return reader.is_good() ? "a compressed bitmap" : "";
+}
+
+// The time at which the next request is due.
+std::string leave_out_rate_limiter(ByteReader& reader) {
+  skip_lengths(reader, 1);
+  return reader.is_good() ? "a rate limiter (GCRA)" : "";
+}
+
 }  // namespace
 
 bool is_known_type(uint8_t type, bool is_of_valkey) {
   if (type == kPathHash) return is_of_valkey;
-  if (type > kPathHash) return !is_of_valkey && type <= raw(ValueType::hash_template);
+  if (type > kPathHash) return !is_of_valkey && type <= kRateLimiter;
   return type != 6 && type != 8;  // the former was a module's value in a prerelease
 }
 
@@ -100,6 +128,11 @@ std::string leave_out(uint8_t type, ByteReader& reader) {
   if (type == raw(ValueType::module)) return leave_out_module_value(reader);
   if (type == kArray) return leave_out_array(reader);
   if (type == kPathHash) return leave_out_path_hash(reader);
+  if (type == kCompressedBitmap) return leave_out_bitmap(reader);
+  if (type == kTimedSetListpack || type == kTimedSet) {
+    return leave_out_timed_set(reader, type == kTimedSetListpack);
+  }
+  if (type == kRateLimiter) return leave_out_rate_limiter(reader);
   return "";
 }
 
