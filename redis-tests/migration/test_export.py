@@ -105,6 +105,17 @@ class ExportTest(ClusterTest):
                          self.path)
         self.check_file(source)
 
+    def test_a_client_that_needs_the_length_first(self):
+        cluster = self.cluster(3)
+        source = cluster.nodes[1]
+        self.fill(source)
+        source.call("SET", "several pieces", os.urandom(3 << 20))
+        self.run_program(os.path.join(PEERS, "redis-cli"), "--cluster", "backup", source.address,
+                         self.directory)
+        name, = (name for name in os.listdir(self.directory) if name.endswith(".rdb"))
+        os.rename(os.path.join(self.directory, name), self.path)
+        self.check_file(source)
+
     def test_who_has_no_snapshots_says_so(self):
         self.assertIn("refused", self.exported(free_port(), status=1))
         self.assertIn("needs a value", self.run_program(QUORIS, "export", "--rdb", status=1))

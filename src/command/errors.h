@@ -172,8 +172,6 @@ inline constexpr std::string_view kReadOnlyReplica =
     "READONLY You can't write against a read only replica.";
 inline constexpr std::string_view kNoReplicas =
     "ERR SYNC sends only a snapshot: a follower must use PSYNC";
-inline constexpr std::string_view kNeedsEof =
-    "ERR the snapshot's length isn't known in advance: send REPLCONF capa eof first";
 inline constexpr std::string_view kMigrateKeys =
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string";
 inline constexpr std::string_view kMigrateAlone = "ERR MIGRATE can't run within a transaction";

@@ -151,7 +151,6 @@ void handle_psync(NodeContext& context) {
 void handle_sync(NodeContext& context) {
   Session& session = context.session();
   if (session.wants_to_follow) return context.reply().error(command::errors::kNoReplicas);
-  if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
   if (refuses_unsynced(context)) return;
   Modules& node = context.node();
   const FollowerHandshake& handshake = node.followers->handshake(session);
@@ -163,9 +162,9 @@ void handle_sync(NodeContext& context) {
   // other file has an unknown reader, so it is written as DUMP's payloads are.
   const rdb::Dialect dialect = handshake.file_dialect.value_or(
       handshake.own_dialect ? rdb::Dialect::redis : rdb::Dialect::redis_8_8);
-  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
-                                                 node.exec.exports(), node.exec.functions(),
-                                                 session, dialect));
+  node.jobs.add(std::make_unique<SnapshotSender>(
+      node.runtime, node.connections, node.exec.exports(), node.exec.functions(), session, dialect,
+      copy_directory(node.runtime, node.storage)));
 }
 
 }  // namespace quoris::server

@@ -51,10 +51,9 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
   if (copies_.size() == kCopiesMax) drop_stalled();
   if (copies_.size() == kCopiesMax || runtime.env().clock.monotonic_ns() < next_copy_ns_)
     return nullptr;
-  const persistence::DataDirectory* const directory = parts_.storage.durability().directory();
   FullCopy::Options options{
       .snapshot = {.client = client, .cut = make_copy_cut(), .dialect = dialect},
-      .directory = directory != nullptr ? directory->path() : runtime.values().data_dir,
+      .directory = copy_directory(runtime, parts_.storage),
       .tail_factor = tail_factor_,
       .read_bytes_max = parts_.storage.limits().journal_lag,
       .on_progress = on_progress_,

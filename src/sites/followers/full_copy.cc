@@ -13,7 +13,6 @@ namespace {
 
 constexpr uint64_t kCopyTailRetryUs = 100'000;
 constexpr uint32_t kCopyTailRetriesMax = 100;
-constexpr uint64_t kCopySpaceCheckBytes = uint64_t{1} << 20;
 
 }  // namespace
 
@@ -24,6 +23,7 @@ FullCopy::FullCopy(Runtime& runtime, Exports& exports, JournalClient& journal, O
       options_(std::move(options)),
       snapshot_(runtime.env().disk, options_.directory),
       tail_(runtime.env().disk, options_.directory),
+      space_(runtime.env().disk, options_.directory),
       export_(runtime, exports, *this, std::move(options_.snapshot)) {}
 
 FullCopy::~FullCopy() { runtime_.env().timers.cancel(timer_); }
@@ -39,24 +39,11 @@ void FullCopy::fail(std::string_view error) {
   options_.on_progress();
 }
 
-// The log and the node's own snapshots need the disk more, so a copy leaves as much as it takes.
-Status FullCopy::append(persistence::SpillFile& file, std::string_view bytes) {
-  unchecked_bytes_ += bytes.size();
-  if (unchecked_bytes_ >= kCopySpaceCheckBytes) {
-    unchecked_bytes_ = 0;
-    const Result<uint64_t> free = runtime_.env().disk.free_bytes(options_.directory);
-    if (free && *free < snapshot_.size() + tail_.size()) {
-      return Error{Errc::no_space,
-                   "the copy needs more than half of the free space in " + options_.directory};
-    }
-  }
-  return file.append(bytes);
-}
-
 // --- the snapshot -------------------------------------------------------------------------------
 
 void FullCopy::write(std::string_view bytes) {
-  if (const Status written = append(snapshot_, bytes); !written) fail(written.error().message);
+  if (const Status written = space_.append(snapshot_, bytes); !written)
+    fail(written.error().message);
 }
 
 void FullCopy::on_cut(const CopyPoint& point) {
@@ -104,7 +91,7 @@ void FullCopy::on_tail(const JournalAnswer& answer) {
     return end_tail("they exceed client-output-buffer-limit for replicas");
   }
   const Status written =
-      append(tail_, std::string_view(answer.bytes).substr(0, tail_limit() - tail_.size()));
+      space_.append(tail_, std::string_view(answer.bytes).substr(0, tail_limit() - tail_.size()));
   if (!written) return end_tail(written.error().message);
   read_tail();
   options_.on_progress();

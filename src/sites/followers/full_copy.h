@@ -14,6 +14,7 @@
 #include "base/weak_self.h"
 #include "persistence/spill_file.h"
 #include "server/storage/journal_protocol.h"
+#include "sites/jobs/copy_space.h"
 #include "sites/jobs/snapshot_export.h"
 
 namespace quoris::server {
@@ -78,7 +79,6 @@ class FullCopy final : private SnapshotExport::Sink {
   void on_tail(const JournalAnswer& answer);
   void end_tail(std::string_view reason);
   [[nodiscard]] uint64_t tail_limit() const;
-  [[nodiscard]] Status append(persistence::SpillFile& file, std::string_view bytes);
 
   Runtime& runtime_;
   JournalClient& journal_;
@@ -88,7 +88,7 @@ class FullCopy final : private SnapshotExport::Sink {
   std::string missing_data_;
   persistence::SpillFile snapshot_;
   persistence::SpillFile tail_;
-  uint64_t unchecked_bytes_ = 0;  // written since the free space was last checked
+  CopySpace space_;
   std::string error_;
   bool is_exporting_ = true;
   bool is_committed_ = false;

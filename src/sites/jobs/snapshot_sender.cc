@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "script/libraries.h"
@@ -16,6 +17,7 @@ namespace quoris::server {
 namespace {
 
 constexpr size_t kMarkBytes = 20;  // as twice as many digits
+constexpr uint64_t kReaderPollUs = 2'000;
 
 void add_library_code(rdb::FileWriter& file, const script::Libraries* libraries) {
   if (libraries == nullptr) return;
@@ -25,22 +27,34 @@ void add_library_code(rdb::FileWriter& file, const script::Libraries* libraries)
 }  // namespace
 
 SnapshotSender::SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
-                               const Functions& functions, Session& session, rdb::Dialect dialect)
+                               const Functions& functions, Session& session, rdb::Dialect dialect,
+                               const std::string& directory)
     : Job(runtime, connections, session),
       functions_(functions),
       mark_(random_hex(runtime.env().rng, kMarkBytes)),
+      needs_length_(!session.takes_unknown_lengths),
+      file_(runtime.env().disk, directory),
+      space_(runtime.env().disk, directory),
       export_(runtime, exports, *this, {.client = session.id(), .dialect = dialect}) {}
 
 SnapshotSender::Demand SnapshotSender::demand() {
   const Session* const session = client();
-  if (session == nullptr) return Demand::cancel;
+  if (session == nullptr || !file_status_) return Demand::cancel;
   return session->output_memory() > kUnreadMax ? Demand::wait : Demand::more;
 }
 
 void SnapshotSender::write(std::string_view bytes) {
+  if (!needs_length_) return send(bytes);
+  if (file_status_) file_status_ = space_.append(file_, bytes);
+}
+
+void SnapshotSender::send(std::string_view bytes) {
   Session* const session = client();
   if (session == nullptr) return;
-  if (!std::exchange(has_begun_, true)) session->out().append(fmt::format("$EOF:{}\r\n", mark_));
+  if (!std::exchange(has_begun_, true)) {
+    session->out().append(needs_length_ ? fmt::format("${}\r\n", file_.size())
+                                        : fmt::format("$EOF:{}\r\n", mark_));
+  }
   session->out().append(bytes);
   connections().replies().mark(*session);
 }
@@ -59,11 +73,31 @@ void SnapshotSender::add_libraries(rdb::FileWriter& file) {
 }
 
 void SnapshotSender::on_end(std::string_view error) {
+  if (!file_status_) return end("ERR " + file_status_.error().message);
+  if (!error.empty()) return end(error);
+  if (needs_length_) return send_file();
+  send(mark_);
+  end({});
+}
+
+void SnapshotSender::send_file() {
+  const Demand wanted = demand();
+  if (wanted == Demand::cancel || sent_bytes_ == file_.size()) return end({});
+  if (wanted == Demand::wait) return later(kReaderPollUs, [this] { send_file(); });
+  std::string bytes;
+  const size_t count = std::min<uint64_t>(kUnreadMax, file_.size() - sent_bytes_);
+  if (const Status read = file_.read(sent_bytes_, count, bytes); !read) {
+    return end("ERR " + read.error().message);
+  }
+  send(bytes);
+  sent_bytes_ += count;
+  later(0, [this] { send_file(); });
+}
+
+void SnapshotSender::end(std::string_view error) {
   Session* const session = client();
   if (session == nullptr) return finish({});
-  if (error.empty()) {
-    write(mark_);
-  } else {
+  if (!error.empty()) {
     runtime().log().write(LogLevel::warning,
                           "cannot send a snapshot to a client (SYNC, backup or export): {}. The "
                           "client must start again",
