@@ -12,6 +12,7 @@ from redis.sentinel import Sentinel
 
 from support import node_packages
 from support.cluster import SHARDED, ClusterTest
+from support.fixtures.sentinel_port import ClusterWithSentinelPorts
 
 START_S = 30
 DEGRADED_S = 30
@@ -20,6 +21,8 @@ PAUSE_S = 0.2
 
 
 class Libraries(ClusterTest):
+    CLUSTER = ClusterWithSentinelPorts  # redis-py asks SENTINEL MASTERS, which a data port refuses
+
     def setUp(self):
         self.nodes = self.cluster(3)
         port = int(self.nodes.up[0].ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
@@ -58,7 +61,7 @@ class Libraries(ClusterTest):
         """redis-py 4 announces no library name, and its RedisCluster survives no failover."""
         self.start_node_writers()
         if with_redis_py_4 or redis.VERSION[0] > 4:
-            sentinel = Sentinel([("127.0.0.1", port) for port in self.ports])
+            sentinel = Sentinel([node.sentinel for node in (self.master, *self.others)])
             self.start_python_writer("redis-py-sentinel",
                                      lambda **name: sentinel.master_for("mymaster", **name))
         if redis.VERSION[0] > 4:

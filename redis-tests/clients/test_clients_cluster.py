@@ -9,6 +9,7 @@ import redis
 from redis.sentinel import Sentinel
 
 from support.cluster import AUTO_SPLIT, Cluster, ClusterTest
+from support.fixtures.sentinel_port import ClusterWithSentinelPorts
 from support.harness import wait_until
 from support.node_packages import RUN_DEADLINE_S, install, script_command, script_environment
 
@@ -181,6 +182,8 @@ class SideBySideOnFive(SideBySide):
 class Failover(ClusterTest):
     """The node that a client uses is killed; the client finds another."""
 
+    CLUSTER = ClusterWithSentinelPorts
+
     def setUp(self):
         self.nodes = self.cluster(3)
         self.ports = [node.port for node in self.nodes.nodes]
@@ -189,7 +192,7 @@ class Failover(ClusterTest):
         next(node for node in self.nodes.nodes if node.port == port).kill()
 
     def test_sentinel_of_redis_py(self):
-        sentinel = Sentinel([("127.0.0.1", port) for port in self.ports], decode_responses=True)
+        sentinel = Sentinel([node.sentinel for node in self.nodes.nodes], decode_responses=True)
         master = sentinel.master_for("mymaster")
         master.set("k", "kept")
         _, port = sentinel.discover_master("mymaster")

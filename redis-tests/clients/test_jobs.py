@@ -22,6 +22,7 @@ from redis.sentinel import Sentinel
 from support.applications import PROGRAMS, job_celery, job_tasks
 from support.applications.job_places import OneNode, ThreeNodes
 from support.cluster import SHARDED
+from support.fixtures.sentinel_port import ClusterWithSentinelPorts
 from support.harness import quoris_is_oracle, wait_until
 
 DEADLINE_S = 60
@@ -186,7 +187,12 @@ class OnOneNode(Jobs, OneNode):
 
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")
 class WhileANodeIsKilled(Jobs, ThreeNodes):
-    pass
+    CLUSTER = ClusterWithSentinelPorts
+
+    def setUp(self):
+        super().setUp()
+        sentinel_ports = {node.port: node.sentinel[1] for node in self.nodes.nodes}
+        self.ports = [sentinel_ports[port] for port in self.ports]
 
 
 class Sharded(WhileANodeIsKilled):

@@ -449,9 +449,10 @@ class ClusterTest(unittest.TestCase):
     """Makes clusters that end with the test. SHAPE is the default, or SHARDED."""
 
     SHAPE = ()
+    CLUSTER = Cluster
 
     def cluster(self, count=0, *arguments):
-        cluster = Cluster(*self.SHAPE, *arguments)
+        cluster = self.CLUSTER(*self.SHAPE, *arguments)
         self.addCleanup(cluster.remove)
         if count:
             cluster.start(count)

@@ -28,6 +28,9 @@ inline constexpr std::string_view kSentinelHasOneUser =
     "ERR this sentinel has only the user 'default', whose password is the node's sentinel-password";
 inline constexpr std::string_view kNotOnSentinelPort =
     "ERR this sentinel is part of a Quoris node; send this command to the node's data port";
+// Browsers such as Redis Insight take a port that answers this command for a Sentinel.
+inline constexpr std::string_view kMastersOnDataPort =
+    "ERR this is a data port; set sentinel-port, and send SENTINEL MASTERS to that port";
 
 [[nodiscard]] inline std::string no_quorum(size_t usable) {
   return "NOQUORUM " + std::to_string(usable) +

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/member/member.h"
+#include "command/sentinel_errors.h"
 #include "sentinel/drill.h"
 #include "sentinel/master_queries.h"
 #include "sentinel/parts.h"
@@ -49,7 +50,7 @@ void handle_sentinel_master(ContextOf<SentinelParts> context) {
 }
 
 void handle_sentinel_masters(ContextOf<SentinelParts> context) {
-  reply_about_master(context, &write_masters);
+  context.reply().error(command::errors::kMastersOnDataPort);
 }
 
 void handle_sentinel_sentinels(ContextOf<SentinelParts> context) {

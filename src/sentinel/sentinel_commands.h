@@ -10,8 +10,7 @@ namespace quoris::server {
 
 struct SentinelParts;
 
-// With cluster-client-mode single, answers as a standalone Redis does and returns true. Some
-// libraries take any server that answers SENTINEL MASTERS for a sentinel.
+// With cluster-client-mode single, answers as a standalone Redis does and returns true.
 [[nodiscard]] bool refuse_sentinel_as_standalone(ContextOf<SentinelParts> context);
 
 void handle_sentinel_ckquorum(ContextOf<SentinelParts> context);

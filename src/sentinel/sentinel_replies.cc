@@ -230,7 +230,7 @@ void write_sentinel_help(resp::ReplyWriter& reply) {
       "MASTER <master-name>",
       "    The master. Its name is mymaster, unless sentinel-master-name is set.",
       "MASTERS",
-      "    The master, listed under each of its names.",
+      "    The master, listed under each of its names. Only on sentinel-port.",
       "MYID",
       "    This node's id.",
       "REPLICAS <master-name>",

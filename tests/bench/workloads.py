@@ -80,8 +80,7 @@ def start_quoris(stack, binary, options):
     """Returns the cluster and its master."""
     layout = ("--partitions", str(options.partitions)) if options.partitions else ()
     cluster = start_cluster(stack, binary, 3, *AOF, "--save", "", *layout)
-    fields = call(cluster.nodes[0], "SENTINEL", "MASTERS")[0]
-    port = int(fields[fields.index(b"port") + 1])
+    port = int(call(cluster.nodes[0], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1])
     return cluster, next(node for node in cluster.nodes if node.port == port)
 
 

@@ -468,7 +468,7 @@ TEST_CASE("CLUSTER JOIN: a node that nobody has let in yet is told whom to ask",
   CHECK(client.ask({"INFO", "raft"}) == "$8\r\n# Raft\r\n\r\n");
   CHECK(has(client.ask({"RING"}), "there is no ring"));
   CHECK(client.ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}) == "*-1\r\n");
-  CHECK(client.ask({"SENTINEL", "MASTERS"}) == "*0\r\n");
+  CHECK(has(client.ask({"SENTINEL", "MASTERS"}), "-ERR this is a data port; set sentinel-port"));
   CHECK(has(client.ask({"CLUSTER", "LEAVE"}), "has not joined a cluster yet"));
   CHECK(has(client.ask({"CLUSTER", "JOIN"}), "CLUSTER JOIN needs"));
   CHECK(has(client.ask({"CLUSTER", "JOIN", "10.0.0.1"}), "-ERR "));

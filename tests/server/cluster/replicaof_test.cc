@@ -484,7 +484,7 @@ TEST_CASE("cluster replicaof: SENTINEL names the source, or nobody", "[replica]"
   CHECK(members.ask(0, {"SENTINEL", "REPLICAS", "mymaster"}) == "*0\r\n");
   members.sources[kHome].hang_up();
   CHECK(named() == "*-1\r\n");
-  CHECK(members.ask(0, {"SENTINEL", "MASTERS"}) == "*0\r\n");
+  CHECK(members.ask(0, {"SENTINEL", "MASTER", "mymaster"}).starts_with('-'));
   REQUIRE(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
   CHECK(has(named(), "10.0.0."));
 }
