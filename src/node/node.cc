@@ -236,6 +236,9 @@ inline void Node::run_requests(Turn& turn) {
     replicaof_->update_gate();
   if (exec_.search().paused() > 0 && turn.may_run) [[unlikely]]
     exec_.search().loop().run(storage_.indexing());
+  // A stream may have expired since the last turn. In a cluster, SharedData serves its readers.
+  if (exec_.waiting().has_ready() && turn.may_run && turn.shared == nullptr) [[unlikely]]
+    exec_.waiting().serve();
   if (turn.may_run) exec_.command_batches().run();
   if (turn.shared != nullptr) turn.shared->run();
 }
@@ -270,10 +273,10 @@ inline void Node::send_replies() {
 }
 
 bool Node::wants_turn() const {
-  const bool has_requests = !modules_.exec.command_batches().is_idle() ||
-                            replicaof_->wants_turn() || modules_.exec.search().paused() > 0 ||
-                            modules_.storage.indexing().wants_turn() ||
-                            (shared_data() != nullptr && shared_data_->has_work());
+  const bool has_requests =
+      !modules_.exec.command_batches().is_idle() || replicaof_->wants_turn() ||
+      modules_.exec.search().paused() > 0 || modules_.storage.indexing().wants_turn() ||
+      modules_.exec.waiting().has_ready() || (shared_data() != nullptr && shared_data_->has_work());
   return (has_requests && runtime_.gate().allows(GateAction::run_requests)) ||
          !modules_.connections.replies().is_idle() || modules_.connections.clients().has_closed();
 }

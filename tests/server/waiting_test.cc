@@ -370,5 +370,16 @@ TEST_CASE("waiting: the end of a SAVE or SHUTDOWN ends no other wait of who aske
   CHECK(client.received() == "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
 }
 
+TEST_CASE("waiting: an idle node ends a group's read when its stream expires", "[server]") {
+  TestNode node;
+  TestClient worker = node.connect();
+  worker.ask({"XGROUP", "CREATE", "jobs", "g", "0", "MKSTREAM"});
+  worker.ask({"PEXPIRE", "jobs", "50"});
+  REQUIRE(
+      worker.ask({"XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "jobs", ">"}).empty());
+  node.advance_ms(2000);
+  CHECK(worker.received().starts_with('-'));
+}
+
 }  // namespace
 }  // namespace quoris::server::waiting_test
