@@ -65,6 +65,17 @@ class OneNode(ProducersTest):
             self.assertEqual(state_of(target), wanted)
             self.check_duplicates(target)
 
+    def test_young_iids_beyond_the_size_limit_pass_through_redis_8(self):
+        ours, theirs = self.stopped_later(start_quoris()), self.redis_8()
+        adds = [("XADD", "s", "IDMP", producer, number, "*", "f", "v")
+                for producer in ("(more iids 1) p", "p") for number in range(250)]
+        with ours.client() as client, theirs.client() as redis:
+            ids = [reply.plain() for reply in client.pipeline(adds)]
+            redis.call("RESTORE", "s", 0, client.call("DUMP", "s"))
+            self.assertEqual([redis.call(*words) for words in adds[-100:]], ids[-100:])
+            client.call("RESTORE", "s", 0, redis.call("DUMP", "s"), "REPLACE")
+            self.assertEqual([reply.plain() for reply in client.pipeline(adds)], ids)
+
     def test_redis_8_loads_an_export(self):
         ours, theirs = self.stopped_later(start_quoris()), self.redis_8()
         wanted = self.filled(ours)

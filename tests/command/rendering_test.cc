@@ -238,6 +238,17 @@ TEST_CASE("rendering: a follower takes an iid again that only its source has for
   CHECK(pair.follower.node("XADD s IDMP p i * f 3") == id);
 }
 
+TEST_CASE("rendering: a follower evicts the same iids, whatever its clock", "[command]") {
+  Pair pair;
+  pair.follower.node.now_ms -= 3'600'000;
+  for (int i = 0; i < 400; ++i) {
+    pair.source.now_ms += i < 200 ? 1 : 100;
+    pair.source("XADD s IDMP p " + std::to_string(i) + " * f v");
+  }
+  pair.check();
+  CHECK(pair.follower.node("XINFO STREAM s") == pair.source("XINFO STREAM s"));
+}
+
 TEST_CASE("rendering: the requests of one batch are appended together", "[command]") {
   Pair pair;
   for (const std::string line : {"SET a 1", "MSET b 2 c 3", "SET d 4", "SET e 5", "SET f 6"}) {

@@ -353,12 +353,22 @@ void restore_by_commands(Bench& source, Bench& target) {
   }
 }
 
-TEST_CASE("conformance: a backup keeps a group's read count above the entries added", "[types]") {
+TEST_CASE("conformance: a group has never read more entries than were added", "[types]") {
   Bench source;
   source.run({"XADD", kKey, "1-1", "field", "value"});
   REQUIRE(source.run({"XSETID", kKey, "1-1", "ENTRIESADDED", "9"}) == "+OK");
   REQUIRE(source.run({"XGROUP", "CREATE", kKey, "group", "$", "ENTRIESREAD", "7"}) == "+OK");
   REQUIRE(source.run({"XSETID", kKey, "1-1", "ENTRIESADDED", "2"}) == "+OK");
+  const auto has_read_two = [&source] {
+    return source.run({"XINFO", "GROUPS", kKey}).contains("entries-read :2 ");
+  };
+  CHECK(has_read_two());
+  source.run({"XGROUP", "SETID", kKey, "group", "1-1", "ENTRIESREAD", "9"});
+  source.run({"XADD", kKey, "2-1", "field", "value"});
+  source.run({"XSETID", kKey, "2-1", "ENTRIESADDED", "2"});
+  source.run({"XREADGROUP", "GROUP", "group", "ann", "NOACK", "STREAMS", kKey, ">"});
+  CHECK(has_read_two());
+  source.run({"XGROUP", "DELCONSUMER", kKey, "group", "ann"});
   Bench target;
   restore_by_commands(source, target);
   const CommandLine describe = {"XINFO", "STREAM", kKey, "FULL"};

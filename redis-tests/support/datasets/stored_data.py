@@ -33,7 +33,7 @@ from support.datasets.contents import contents
 from support.datasets.expiring_fields import fill as fill_fields
 from support.datasets.indexes import change_indexes, create_indexes, indexes_of
 from support.datasets.json_data import change_values, create_values
-from support.datasets.stream_data import write_producers
+from support.datasets.stream_data import FUTURE_MS, write_producers
 from support.fixtures.saving import saves_nothing
 from support.following import RawFollower
 from support.harness import ROOT, Server, wait_until
@@ -313,6 +313,7 @@ def make_producers(program, name):
         client.call("RENAME", "s", "saved")
         save(client)
         write_producers(client)
+        client.call("XSETID", "saved", FUTURE_MS + 60_000)
         client.call("XADD", "saved", "IDMP", "p", "evicts", "*", "f", "v")
         pack_killed(server, name, contents(client))
     finally:

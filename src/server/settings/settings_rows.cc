@@ -319,8 +319,8 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::data,
      .flags = all_nodes,
      .kind = Integer{.field = &V::stream_idmp_maxsize, .low = 1, .high = 10'000},
-     .help = "Maximum number of idempotency IDs of `XADD IDMP` that a stream remembers per "
-             "producer. XCFGSET overrides it per stream."},
+     .help = "Number of idempotency IDs of `XADD IDMP` that a stream remembers per producer. It "
+             "keeps more while they are younger than 15 s. XCFGSET overrides it per stream."},
     {.name = "stream-idmp-always-show",
      .group = SettingGroup::data,
      .flags = not_in_redis | all_nodes,

@@ -11,7 +11,7 @@ struct IdmpConfig {
   static constexpr uint64_t kSizeMax = 10'000;
 
   uint64_t duration_s = 100;
-  uint64_t max_size = 100;  // for each producer
+  uint64_t max_size = 100;  // for each producer; it may have more that are young
 
   [[nodiscard]] bool is_valid() const {
     return duration_s >= 1 && duration_s <= kDurationMaxS && max_size >= 1 && max_size <= kSizeMax;

@@ -57,13 +57,13 @@ void encode_stream_node(Dialect dialect, const store::Entry& entry, StreamSpan& 
 
 class StreamGroupEncoder {
  public:
-  StreamGroupEncoder(std::string_view name, const store::StreamGroup& group, ValueType type,
-                     Spool& spool)
+  StreamGroupEncoder(const store::StreamValue& stream, std::string_view name,
+                     const store::StreamGroup& group, Spool& spool)
       : name_(name),
         entries_per_piece_(spool.piece_bytes() / kPendingEntryMemory + 1),
         pending_(spool, std::bind_front(&StreamGroupEncoder::encode, this)) {
     std::string bytes;
-    append_group_head(bytes, name, group);
+    append_group_head(bytes, name, group, stream.state().added);
     pending_.insert(pending_.end(), {})->saved.append(bytes);
     if (!group.pending().empty()) pending_.add({.last = group.pending().rbegin()->first});
     bytes.clear();
@@ -72,7 +72,7 @@ class StreamGroupEncoder {
         ->saved.append(bytes);
     for (const auto& [consumer_name, consumer] : group.consumers()) {
       bytes.clear();
-      append_consumer_head(bytes, consumer, type);
+      append_consumer_head(bytes, consumer, stream_type_of(stream));
       consumers_.try_emplace(consumer_name, spool).first->second.append(bytes);
     }
   }
@@ -165,7 +165,7 @@ class StreamEncoder final : public ValueEncoder {
     entries_.add(span);
     append_stream_state(state_, stream);
     for (const auto& [name, group] : stream.groups()) {
-      groups_.try_emplace(name, name, group, stream_type_of(stream), spool);
+      groups_.try_emplace(name, stream, name, group, spool);
     }
     if (stream.producers() == nullptr) return;
     std::string bytes;

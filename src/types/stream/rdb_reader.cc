@@ -8,6 +8,7 @@
 #include "rdb/value_reader.h"
 #include "store/collections/packed_element.h"
 #include "types/stream/rdb_format.h"
+#include "types/stream/rdb_parts.h"
 #include "types/stream/value/read_counts.h"
 
 namespace quoris::rdb {
@@ -193,7 +194,8 @@ class StreamReader {
           read && has_entries_ ? static_cast<int64_t>(*read) : StreamGroup::kUnknown;
     } else {
       const auto read = static_cast<int64_t>(read_length(reader_));
-      group.entries_read = std::max(read, StreamGroup::kUnknown);
+      group.entries_read =
+          store::capped_read_count(std::max(read, StreamGroup::kUnknown), stream_->state().added);
     }
     read_deliveries();
     const uint64_t consumers = read_length(reader_);
@@ -272,10 +274,12 @@ class StreamReader {
 
   // Its name, then its iids with the entries that they added.
   void read_producer(store::StreamProducers& producers) {
-    const std::string_view name = string();
+    std::string_view name = string();
+    const size_t end =
+        name.starts_with(kMoreIidsPrefix) ? name.find(kMoreIidsEnd) : std::string_view::npos;
+    if (end != std::string_view::npos) name.remove_prefix(end + kMoreIidsEnd.size());
+    if (name.empty()) return reader_.fail();
     const uint64_t count = read_length(reader_);
-    const bool is_new = !name.empty() && !producers.producers().contains(name);
-    if (!is_new || count > producers.state.config.max_size) return reader_.fail();
     for (uint64_t i = 0; i < count && reader_.is_good(); ++i) {
       const std::string_view iid = string();
       const StreamId entry = id_as_lengths();

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -5,6 +7,7 @@
 #include "store/collections/listpack_size.h"
 #include "types/stream/rdb_format.h"
 #include "types/stream/rdb_parts.h"
+#include "types/stream/value/read_counts.h"
 
 namespace quoris::rdb {
 
@@ -164,10 +167,13 @@ void append_stream_state(std::string& out, const StreamValue& stream) {
   append_length(out, stream.groups().size());
 }
 
-void append_group_head(std::string& out, std::string_view name, const StreamGroup& group) {
+void append_group_head(std::string& out, std::string_view name, const StreamGroup& group,
+                       uint64_t entries_added) {
   append_name(out, name);
   append_id_as_lengths(out, group.last_id);
-  append_length(out, static_cast<uint64_t>(group.entries_read));
+  // Releases before 0.8.0 may have stored a higher count.
+  const int64_t read = store::capped_read_count(group.entries_read, entries_added);
+  append_length(out, static_cast<uint64_t>(read));
   append_length(out, group.pending().size());
 }
 
@@ -192,15 +198,29 @@ void append_producers(std::string& out, const store::StreamProducers& producers,
                       const std::function<void(size_t)>& step) {
   append_length(out, producers.state.config.duration_s);
   append_length(out, producers.state.config.max_size);
-  append_length(out, producers.producers().size());
+  const uint64_t part_size = producers.state.config.max_size;
+  uint64_t parts = 0;
+  for (const auto& named : producers.producers()) {
+    parts += (named.second.by_age.size() + part_size - 1) / part_size;
+  }
+  append_length(out, parts);
   for (const auto& [name, producer] : producers.producers()) {
-    append_name(out, name);
-    append_length(out, producer.by_age.size());
-    for (const store::TrackedIid* tracked : producer.by_age) {
-      append_name(out, tracked->iid);
-      append_id_as_lengths(out, tracked->entry);
+    auto tracked = producer.by_age.begin();
+    // The newest iids keep the producer's name, because other servers find only those.
+    for (uint64_t left = producer.by_age.size(); left > 0;) {
+      const uint64_t part = (left - 1) / part_size;
+      const uint64_t count = left - part * part_size;
+      append_name(out, part == 0 && !name.starts_with(kMoreIidsPrefix)
+                           ? name
+                           : fmt::format("{}{}{}{}", kMoreIidsPrefix, part, kMoreIidsEnd, name));
+      append_length(out, count);
+      for (uint64_t i = 0; i < count; ++i, ++tracked) {
+        append_name(out, (*tracked)->iid);
+        append_id_as_lengths(out, (*tracked)->entry);
+      }
+      left -= count;
+      step(count);
     }
-    step(producer.by_age.size());
   }
   append_length(out, producers.state.added);
   append_length(out, producers.state.duplicates);
@@ -237,7 +257,7 @@ void append_stream(std::string& out, const StreamValue& stream,
   }
   append_stream_state(out, stream);
   for (const auto& [name, group] : stream.groups()) {
-    append_group_head(out, name, group);
+    append_group_head(out, name, group, stream.state().added);
     for (const auto& [id, pending] : group.pending()) append_pending_entry(out, id, pending);
     append_length(out, group.consumers().size());
     for (const auto& named : group.consumers()) {

@@ -48,18 +48,14 @@ class StreamWriter final : public StreamCommands {
   }
 
  private:
-  // ENTRIESREAD is capped at ENTRIESADDED, and XSETID refuses an ID below one that XDEL removed.
-  // So a first XSETID raises both as far as needed, and a second one lowers them.
+  // XSETID refuses an ID below one that XDEL removed. So a first XSETID raises the ID as far as
+  // needed, and a second one lowers it.
   void write_counters() {
     store::StreamState state = stream_.state();
     state.added = std::max(state.added, length_);
     if (deleted_id_ != store::kNoStreamId) state.erased_id = std::max(state.erased_id, kLowestId);
     store::StreamState raised = state;
     raised.last_id = std::max(raised.last_id, deleted_id_);
-    for (const auto& [name, group] : stream_.groups()) {
-      if (group.entries_read <= 0) continue;
-      raised.added = std::max(raised.added, static_cast<uint64_t>(group.entries_read));
-    }
     write_state(key_, raised, out_);
     for (const auto& [name, group] : stream_.groups()) {
       out_.command({"XGROUP", "SETID", key_, name, text_of(group.last_id), "ENTRIESREAD",

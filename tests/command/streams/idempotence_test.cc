@@ -2,6 +2,7 @@
 #include <string>
 
 #include "tests/command/data_bench.h"
+#include "tests/fails_with.h"
 
 namespace quoris::command::idempotence_test {
 namespace {
@@ -45,6 +46,27 @@ TEST_CASE("idempotence: a stream with iids still expires as a key", "[command]")
   CHECK(bench("DBSIZE") == ":1");
   expire_after(bench, 101'000);
   CHECK(bench("DBSIZE") == ":0");
+}
+
+// Returns the number of new entries.
+int add_with_iids(Bench& bench, int first, int count) {
+  const auto length = [&bench] { return std::stoi(bench("XLEN s").substr(1)); };
+  const int before = length();
+  for (int i = first; i < first + count; ++i)
+    bench("XADD s IDMP p " + std::to_string(i) + " * f v");
+  return length() - before;
+}
+
+TEST_CASE("idempotence: the size limit evicts no iid that is younger than 15 s", "[command]") {
+  fails_with("streams: a young idempotent ID is evicted");
+  Bench bench;
+  CHECK(add_with_iids(bench, 0, 250) == 250);
+  bench.now_ms += 14'999;
+  CHECK(add_with_iids(bench, 0, 251) == 1);
+  CHECK(add_with_iids(bench, 0, 251) == 0);
+  bench.now_ms += 15'000;
+  for (int i = 0; i < 200; ++i, bench.now_ms += 200) add_with_iids(bench, 1000 + i, 1);
+  CHECK(has_field(bench, "s", "iids-tracked :100"));
 }
 
 TEST_CASE("idempotence: only producers need format 5", "[command]") {

@@ -8,6 +8,7 @@
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/commands/stream_errors.h"
+#include "types/stream/value/read_counts.h"
 #include "types/stream/value/stream_access.h"
 
 namespace quoris::command {
@@ -94,6 +95,15 @@ void reply_range(DataContext& context, bool is_reversed) {
     stream.forward(*start, *end, reply_one);
   }
   context.reply().close_array(array, replied);
+}
+
+void lower_read_counts(DataContext& context, const StreamValue& stream, uint64_t added,
+                       StreamRecords& records) {
+  for (const auto& [name, group] : stream.groups()) {
+    context.step();
+    const int64_t read = store::capped_read_count(group.entries_read, added);
+    if (read != group.entries_read) records.group(name, group.last_id, read);
+  }
 }
 
 struct SetIdOptions {
@@ -234,6 +244,7 @@ void handle_xsetid(DataContext& context) {
   if (options->erased_id != store::kNoStreamId) state.erased_id = options->erased_id;
   StreamRecords records;
   records.state(state);
+  if (state.added < stream.state().added) lower_read_counts(context, stream, state.added, records);
   store::change_stream(context.writer(), key, entry, {.records = records, .event = "xsetid"});
   context.reply().ok();
 }

@@ -2,6 +2,7 @@
 #include "command/help.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
+#include "types/stream/value/read_counts.h"
 #include "types/stream/value/stream_access.h"
 
 namespace quoris::command {
@@ -19,8 +20,7 @@ struct GroupOptions {
   // A group can't have read more entries than were ever added. `entry` is null for a new stream.
   [[nodiscard]] int64_t entries_read_in(const store::Entry* entry) const {
     const uint64_t added = entry == nullptr ? 0 : store::stream_in(*entry).state().added;
-    const bool is_too_many = entries_read > 0 && static_cast<uint64_t>(entries_read) > added;
-    return is_too_many ? static_cast<int64_t>(added) : entries_read;
+    return store::capped_read_count(entries_read, added);
   }
 };
 

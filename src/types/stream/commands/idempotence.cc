@@ -1,8 +1,10 @@
 #include "types/stream/commands/idempotence.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "base/hash.h"
+#include "base/planted.h"
 #include "rdb/value_writer.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/commands/stream_errors.h"
@@ -21,6 +23,31 @@ using store::StreamValue;
 
 // Active expiry rests under REPLICAOF, so each new iid also removes a few expired ones.
 constexpr size_t kExpiredPerIid = 2;
+
+// IDMP-MAXSIZE evicts no younger iid, so that a pipeline of any length can be sent again.
+constexpr uint64_t kIidRetentionMs = 15'000;
+// While a stream's last ID is ahead of the clock, the time in its IDs stands still. An iid then
+// becomes old after so many entries.
+constexpr uint64_t kIidRetentionEntries = 100'000;
+// More than one, so that the iids of a burst go away.
+constexpr size_t kEvictedPerIid = 2;
+
+// The age is measured at the new entry, not by the clock, so followers evict the same iids.
+bool is_evictable_iid(StreamId tracked, StreamId added) {
+  if (QUORIS_PLANTED("streams: a young idempotent ID is evicted")) return true;
+  if (added <= tracked) return false;
+  if (added.ms == tracked.ms) return added.seq - tracked.seq >= kIidRetentionEntries;
+  return added.ms - tracked.ms >= kIidRetentionMs;
+}
+
+void evict_iids(const StreamProducers::Producer& producer, uint64_t max_size, StreamId added,
+                StreamRecords& records) {
+  size_t excess = std::min(net_growth(producer.iids.size() + 1, max_size), kEvictedPerIid);
+  for (const store::TrackedIid* oldest : producer.by_age) {
+    if (excess-- == 0 || !is_evictable_iid(oldest->entry, added)) return;
+    records.no_iid(*oldest->producer, oldest->iid);
+  }
+}
 
 const StreamProducers* producers_of(const StreamValue* stream) {
   return stream == nullptr ? nullptr : stream->producers();
@@ -110,9 +137,8 @@ void record_iid(DataContext& context, const StreamValue* stream, std::string_vie
       store::record_expired_iids(*producers, context.now_ms(), kExpiredPerIid, records);
     }
     const auto own = producers->producers().find(producer);
-    if (own != producers->producers().end() && own->second.iids.size() >= state.config.max_size &&
-        !own->second.iids.contains(iid)) {
-      records.no_iid(producer, (*own->second.by_age.begin())->iid);
+    if (own != producers->producers().end() && !own->second.iids.contains(iid)) {
+      evict_iids(own->second, state.config.max_size, entry, records);
     }
   }
   records.iid(producer, iid, entry);

@@ -14,6 +14,11 @@
 
 namespace quoris::store {
 
+// Redis 8.10 refuses a whole RDB file in which a group has read more entries than were added.
+[[nodiscard]] inline int64_t capped_read_count(int64_t count, uint64_t added) {
+  return count > 0 && static_cast<uint64_t>(count) > added ? static_cast<int64_t>(added) : count;
+}
+
 // Entries ever added up to this id; nothing if that can't be known.
 [[nodiscard]] inline std::optional<uint64_t> added_up_to(const StreamValue& stream, StreamId id) {
   const StreamState& state = stream.state();
@@ -44,7 +49,8 @@ namespace quoris::store {
                                         int64_t before, StreamId id) {
   constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
   if (is_count_valid(stream, position, before)) {
-    return before == kMost ? StreamGroup::kUnknown : before + 1;
+    return before == kMost ? StreamGroup::kUnknown
+                           : capped_read_count(before + 1, stream.state().added);
   }
   if (stream.state().added == 0) return before;
   const auto read = added_up_to(stream, id);
