@@ -5,16 +5,20 @@ family's case file is a test of its events once its name stands there. What no c
 (expiry, the setting's classes one by one) has tests of its own below.
 """
 
+import copy
 import os
 import re
 
 from support import harness
 from support.compare import Pair, PairTest
+from support.fixtures.redis_8 import Redis8Test
 from support.transcript import CASES, CaseFile, Player
 
 FAMILIES = ("strings", "keys", "lists", "hashes", "sets", "sorted_sets", "bitmaps", "hyperloglog",
             "geo")
 END = "end of the events"
+# Its events have changed since Redis 7.0, and have a test of their own.
+SET_IN_THE_PAST = re.compile(r"SET .* [EP]XAT 1")
 
 
 class Listener:
@@ -69,7 +73,9 @@ def make_test(section):
     def test(self):
         listener = Listener(self.quoris, self.oracle)
         self.addCleanup(listener.close)
-        Player(self.quoris, self.oracle, 2).play(section)
+        played = copy.copy(section)
+        played.lines = [line for line in section.lines if not SET_IN_THE_PAST.fullmatch(line[1])]
+        Player(self.quoris, self.oracle, 2).play(played)
         ours, theirs = (without_expiry(events) for events in listener.events())
         if ours != theirs:
             self.fail(difference((ours, theirs)))
@@ -91,6 +97,19 @@ for each_family in FAMILIES:
     events_class = make_class(each_family)
     globals()[events_class.__name__] = events_class
 del events_class
+
+
+class SinceRedis8(Redis8Test):
+    def test_a_time_that_is_past_already(self):
+        servers = self.stopped_later(harness.start_quoris()), self.redis_8()
+        listener = Listener(*servers, "EAmn")
+        self.addCleanup(listener.close)
+        for server in servers:
+            with server.client() as client:
+                for options in (("PXAT", 1), (), ("PXAT", 1)):
+                    client.call("SET", "k", "v", *options)
+        wanted = [(f"__keyevent@0__:{event}", "k") for event in ("new", "set", "del")]
+        self.assertEqual(listener.events(), (wanted, wanted))
 
 
 class Expiry(PairTest):
@@ -130,17 +149,6 @@ class Expiry(PairTest):
             harness.wait_until(lambda: client.call("DBSIZE") == 0, "the key expires")
         self.check(listener, ("expired", "k"))
 
-    def test_a_time_that_is_past_already(self):
-        listener = self.listen()
-        self.pair.ask("SET", "k", "v", "PXAT", "1")
-        self.pair.ask("GET", "k")
-        self.pair.ask("SET", "k", "v")
-        self.pair.ask("SET", "k", "v", "PXAT", "1")
-        self.pair.ask("GET", "k")
-        self.check(listener, ("new", "k"), ("set", "k"), ("expire", "k"), ("expired", "k"),
-                   ("keymiss", "k"), ("new", "k"), ("set", "k"), ("set", "k"), ("expire", "k"),
-                   ("expired", "k"), ("keymiss", "k"))
-
     def test_events_of_other_databases_name_them(self):
         listener = self.listen("K$g")
         self.pair.ask("SELECT", "3")
@@ -152,7 +160,6 @@ class Expiry(PairTest):
         self.assertEqual(ours, [("__keyspace@3__:k", "set"), ("__keyspace@4__:l", "copy_to"),
                                 ("__keyspace@3__:k", "move_from"),
                                 ("__keyspace@5__:k", "move_to")])
-
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ struct MemoryNeed {
   uint64_t kept = 0;       // the growth of the stored data, which counts against `maxmemory`
   uint64_t allocated = 0;  // all new allocations, whether they are kept or temporary
   uint64_t logged = 0;     // the mutations, which the log and replication copy
-  uint64_t replied = 0;
+  uint64_t replied = 0;    // the reply, which a write is then sure to keep
 };
 
 // Writes that Redis runs on a full node, such as EXPIRE or XREADGROUP, may still add data. They

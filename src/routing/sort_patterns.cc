@@ -1,6 +1,6 @@
 #include "routing/sort_patterns.h"
 
-#include "command/args.h"
+#include "command/option_words.h"
 #include "server/exec/rights/rights.h"
 
 namespace quoris::server {
@@ -20,16 +20,11 @@ bool pattern_stays_in(Slot slot, std::string_view pattern) {
 
 bool patterns_stay_in(Slot slot, const command::Command& command,
                       std::span<const std::string_view> arguments) {
-  using command::is;
   if (!reads_unnamed_keys(command)) return true;
-  for (size_t i = 2; i + 1 < arguments.size(); ++i) {
-    if (is(arguments[i], "LIMIT")) {
-      i += 2;
-    } else if (is(arguments[i], "STORE")) {
-      ++i;
-    } else if (is(arguments[i], "BY") || is(arguments[i], "GET")) {
-      if (!pattern_stays_in(slot, arguments[++i])) return false;
-    }
+  command::OptionReader options(command::kSortSyntax, arguments);
+  for (command::OptionWords option; options.next(option);) {
+    const bool is_pattern = option.has_values_of("BY") || option.has_values_of("GET");
+    if (is_pattern && !pattern_stays_in(slot, option.values[0])) return false;
   }
   return true;
 }

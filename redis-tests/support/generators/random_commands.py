@@ -495,7 +495,9 @@ class SessionMaker:
                     command = self.words.subscribe()
             else:
                 command = self.words.command()
-            made.append(command)
+            # The events of such a SET have changed since Redis 7.0. test_events.py checks them.
+            if not (self.session.listening and sets_the_past(command)):
+                made.append(command)
             if sets_the_past(command) and len(command.words) > 1:
                 made.append(Command([b"EXISTS", command.words[1]]))
         return made

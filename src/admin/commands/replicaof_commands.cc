@@ -12,6 +12,7 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "command/option_words.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/storage/local_journal.h"
@@ -110,7 +111,6 @@ namespace {
 // MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH ...|AUTH2 ...] [KEYS key ...].
 // Nothing: an error was written.
 std::optional<Migration::Options> parse_migrate(NodeContext& context) {
-  constexpr size_t kOptionsAt = 6;
   const auto refuse = [&context](std::string_view error) {
     context.reply().error(error);
     return std::nullopt;
@@ -118,24 +118,21 @@ std::optional<Migration::Options> parse_migrate(NodeContext& context) {
   Migration::Options options;
   const std::string_view key = context.argument(3);
   if (!key.empty()) options.keys.emplace_back(key);
-  for (size_t i = kOptionsAt; i < context.count(); ++i) {
-    const std::string_view word = context.argument(i);
-    const size_t left = context.count() - 1 - i;
-    if (command::is(word, "COPY")) {
+  command::OptionReader reader(command::kMigrateSyntax, context.arguments());
+  for (command::OptionWords option; reader.next(option);) {
+    if (option.is_flag("COPY")) {
       options.copies = true;
-    } else if (command::is(word, "REPLACE")) {
+    } else if (option.is_flag("REPLACE")) {
       options.replaces = true;
-    } else if (command::is(word, "AUTH") || command::is(word, "AUTH2")) {
-      const size_t words = command::is(word, "AUTH") ? 1 : 2;
-      if (left < words) return refuse(errors::kSyntax);
+    } else if (option.has_values_of("AUTH") || option.has_values_of("AUTH2")) {
       options.login = {"AUTH"};
-      for (size_t n = 0; n < words; ++n) {
-        options.login.emplace_back(context.argument(++i));
-        context.redact(i);
+      for (size_t i = 0; i < option.values.size(); ++i) {
+        options.login.emplace_back(option.values[i]);
+        context.redact(option.values_at + i);
       }
-    } else if (command::is(word, "KEYS")) {
+    } else if (option.is_flag("KEYS")) {
       if (!key.empty()) return refuse(errors::kMigrateKeys);
-      while (++i < context.count()) options.keys.emplace_back(context.argument(i));
+      options.keys.assign(option.values.begin(), option.values.end());
     } else {
       return refuse(errors::kSyntax);
     }

@@ -6,6 +6,7 @@
 #include "admin/modules.h"
 #include "admin/rows/rows.h"
 #include "base/text.h"
+#include "command/option_words.h"
 #include "command/row_parts.h"
 #include "switchover/failover_command.h"
 
@@ -77,18 +78,15 @@ constexpr auto kMigrateKeySpecs =
 bool find_migrated_keys(const CommandTable& /*table*/, std::span<const std::string_view> arguments,
                         std::vector<FoundKey>& keys) {
   constexpr uint32_t kKeyAt = 3;
-  constexpr uint32_t kOptionsAt = 6;
   constexpr uint16_t kMoved = key_rw | key_access | key_delete;
-  for (uint32_t i = kOptionsAt; i < arguments.size(); ++i) {
-    if (equals_ignoring_case(arguments[i], "AUTH")) {
-      ++i;
-    } else if (equals_ignoring_case(arguments[i], "AUTH2")) {
-      i += 2;
-    } else if (equals_ignoring_case(arguments[i], "KEYS")) {
-      if (!arguments[kKeyAt].empty()) return false;
-      for (++i; i < arguments.size(); ++i) keys.push_back({.position = i, .flags = kMoved});
-      return true;
+  OptionReader options(kMigrateSyntax, arguments);
+  for (OptionWords option; options.next(option);) {
+    if (!option.is_flag("KEYS")) continue;
+    if (!arguments[kKeyAt].empty()) return false;
+    for (auto at = static_cast<uint32_t>(option.values_at); at < arguments.size(); ++at) {
+      keys.push_back({.position = at, .flags = kMoved});
     }
+    return true;
   }
   keys.push_back({.position = kKeyAt, .flags = kMoved});
   return true;

@@ -108,9 +108,13 @@ void reply_value(DataContext& context, const Timed* found) {
   reply_element(context, found->value);
 }
 
-// For a command that removes fields while it replies. Returns false after an error reply.
-bool require_memory_for_values(DataContext& context, const store::Entry& entry, Words fields) {
-  if (context.memory() == nullptr || context.memory()->has_room(4 * entry.memory())) return true;
+// For a command that changes fields while it replies. Returns false after an error reply.
+bool require_memory_for_values(DataContext& context, const store::Entry& entry, Words fields,
+                               const FieldFate& fate) {
+  constexpr uint64_t kCopiesOfReply = 8;
+  // A field that stays may be named again and again.
+  const uint64_t most = entry.memory() * (fate.is_removal ? 1 : fields.size());
+  if (context.memory() == nullptr || context.memory()->has_room(kCopiesOfReply * most)) return true;
   uint64_t bytes = 0;
   for (const std::string_view field : fields) {
     if (const auto value = context.hash(entry).find(field)) bytes += value->size();
@@ -173,6 +177,10 @@ void handle_hgetex(DataContext& context) {
   if (!request) return context.reply().error(request.error());
   const FieldFate fate = fate_at(context, request->expire_at_ms);
   if (!require_memory_for_times(context, entry, request->fields, fate)) return;
+  if (entry != nullptr && request->has_time &&
+      !require_memory_for_values(context, *entry, request->fields, fate)) {
+    return;
+  }
   const bool persists = request->has_time && request->expire_at_ms == kNoExpiry;
   treat(context, key, entry, request->fields, fate, [&](const Timed* found) {
     reply_value(context, found);
@@ -214,12 +222,12 @@ void handle_hgetdel(DataContext& context) {
   if (!check_type(context, entry, store::Type::hash)) return;
   const auto fields = parse_fields(context.arguments().subspan(2));
   if (!fields) return context.reply().error(fields.error());
-  if (entry != nullptr && !require_memory_for_values(context, *entry, *fields)) return;
-  treat(context, key, entry, *fields, {.is_removal = true, .event = "hdel"},
-        [&](const Timed* found) {
-          reply_value(context, found);
-          return found != nullptr;
-        });
+  const FieldFate fate{.is_removal = true, .event = "hdel"};
+  if (entry != nullptr && !require_memory_for_values(context, *entry, *fields, fate)) return;
+  treat(context, key, entry, *fields, fate, [&](const Timed* found) {
+    reply_value(context, found);
+    return found != nullptr;
+  });
 }
 
 }  // namespace quoris::command

@@ -12,6 +12,7 @@
 #include "command/args.h"
 #include "command/data_context.h"
 #include "command/errors.h"
+#include "command/option_words.h"
 #include "command/value_access.h"
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/list/list_value.h"
@@ -38,33 +39,32 @@ struct SortOptions {
 
 Parsed<SortOptions> parse_sort_options(DataContext& context, bool may_store) {
   SortOptions options;
-  for (size_t i = 2; i < context.count(); ++i) {
-    const std::string_view word = context.argument(i);
-    const size_t more = context.count() - i - 1;
-    if (is(word, "ASC") || is(word, "DESC")) {
-      options.descending = is(word, "DESC");
-    } else if (is(word, "ALPHA")) {
+  OptionReader reader(kSortSyntax, context.arguments());
+  for (OptionWords option; reader.next(option);) {
+    if (option.is_flag("ASC") || option.is_flag("DESC")) {
+      options.descending = option.is_flag("DESC");
+    } else if (option.is_flag("ALPHA")) {
       options.as_text = true;
-    } else if (is(word, "LIMIT") && more >= 2) {
-      const auto offset = integer_argument(context.argument(++i));
+    } else if (option.has_values_of("LIMIT")) {
+      const auto offset = integer_argument(option.values[0]);
       if (!offset) return offset.error();
-      const auto count = integer_argument(context.argument(++i));
+      const auto count = integer_argument(option.values[1]);
       if (!count) return count.error();
       options.offset = *offset;
       options.count = *count;
-    } else if (may_store && is(word, "STORE") && more >= 1) {
-      options.target = ++i;
-    } else if (is(word, "BY") && more >= 1) {
-      options.by = context.argument(++i);
+    } else if (may_store && option.has_values_of("STORE")) {
+      options.target = option.values_at;
+    } else if (option.has_values_of("BY")) {
+      options.by = option.values[0];
       // As in Redis, a BY without a star is not taken back by one with a star behind it.
       if (options.by.find('*') == std::string_view::npos) {
         options.in_order = true;
       } else if (!context.may_read_all()) {
         return errors::sort_not_permitted("BY");
       }
-    } else if (is(word, "GET") && more >= 1) {
+    } else if (option.has_values_of("GET")) {
       if (!context.may_read_all()) return errors::sort_not_permitted("GET");
-      options.gets.push_back(context.argument(++i));
+      options.gets.push_back(option.values[0]);
     } else {
       return std::string(errors::kSyntax);
     }

@@ -2,8 +2,8 @@
 #include <array>
 #include <span>
 
-#include "base/text.h"
 #include "command/keys/sort_command.h"
+#include "command/option_words.h"
 #include "command/row_parts.h"
 #include "command/table.h"
 
@@ -11,20 +11,16 @@ namespace quoris::command {
 
 namespace {
 
-// The last STORE counts; words behind options that take some are none of the command's own.
-// `after_key`: nor is the word behind STORE, which Redis takes for an option in COMMAND GETKEYS.
-size_t find_sort_target(std::span<const std::string_view> arguments, bool after_key) {
+// The destination as Redis's COMMAND GETKEYS names it, which takes the word behind STORE for an
+// option. Returns 0 if there is none.
+size_t reported_sort_target(std::span<const std::string_view> arguments) {
+  constexpr OptionSyntax kWithoutStore{.first = kSortSyntax.first,
+                                       .forms = kSortSyntax.forms.first(kSortForms.size() - 1)};
+  static_assert(kSortForms.back().name == "STORE");
   size_t target = 0;
-  for (size_t i = 2; i < arguments.size(); ++i) {
-    if (equals_ignoring_case(arguments[i], "LIMIT")) {
-      i += 2;
-    } else if (equals_ignoring_case(arguments[i], "GET") ||
-               equals_ignoring_case(arguments[i], "BY")) {
-      ++i;
-    } else if (equals_ignoring_case(arguments[i], "STORE") && i + 1 < arguments.size()) {
-      target = i + 1;
-      if (after_key) ++i;
-    }
+  OptionReader options(kWithoutStore, arguments);
+  for (OptionWords option; options.next(option);) {
+    if (option.is_flag("STORE") && option.values_at < arguments.size()) target = option.values_at;
   }
   return target;
 }
@@ -32,11 +28,11 @@ size_t find_sort_target(std::span<const std::string_view> arguments, bool after_
 bool find_sort_keys(const CommandTable&, std::span<const std::string_view> arguments,
                     std::vector<FoundKey>& keys) {
   keys.push_back({.position = 1, .flags = key_ro | key_access});
-  const size_t target = find_sort_target(arguments, false);
+  const size_t target = reported_sort_target(arguments);
   if (target > 0) {
     keys.push_back({.position = static_cast<uint32_t>(target), .flags = key_ow | key_update});
   }
-  add_written_key(keys, find_sort_target(arguments, true));
+  add_written_key(keys, last_option(kSortSyntax, arguments, "STORE").values_at);
   return true;
 }
 

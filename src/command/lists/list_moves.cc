@@ -28,6 +28,7 @@ bool move_item(DataContext& context, ListEnd from, ListEnd to) {
     return true;
   }
   reply_element(context, item);
+  if (context.has_dropped_reply()) return true;
   char digits[kInt64TextMax + 1];
   const std::string copy(item.text(digits));
   const std::string_view items[] = {copy};

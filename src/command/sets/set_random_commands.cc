@@ -1,7 +1,10 @@
 // SPOP and SRANDMEMBER: members by chance, each as likely as any other.
 #include <limits>
+#include <string>
 #include <unordered_set>
+#include <vector>
 
+#include "base/planted.h"
 #include "command/args.h"
 #include "command/random_elements.h"
 #include "command/sets/set_access.h"
@@ -12,8 +15,69 @@ namespace {
 
 constexpr int64_t kMembersMax = std::numeric_limits<int64_t>::max();
 
+// Visits `count` of the members, none twice, by one walk.
+template <class Visit>
+void sample_by_walk(DataContext& context, const store::SetView& set, size_t count,
+                    const Visit& visit) {
+  WalkSample sample(context.rng(), count, set.size());
+  set.for_each([&](const store::StringView& member) {
+    context.step();
+    if (sample.takes_next()) visit(member);
+    return !sample.done();
+  });
+}
+
+// The same by drawing until enough have come that did not come before.
+// REQUIRES: set.is_quick_to_draw().
+template <class Visit>
+void sample_by_draws(DataContext& context, const store::SetView& set, size_t count,
+                     const Visit& visit) {
+  std::unordered_set<uint64_t> drawn;  // an intset's members, or the addresses of a table's
+  while (drawn.size() < count) {
+    context.step();
+    const store::StringView member = set.random(context.rng());
+    const uint64_t id = member.is_integer ? static_cast<uint64_t>(member.integer)
+                                          : reinterpret_cast<uintptr_t>(member.bytes.data());
+    if (drawn.insert(id).second) visit(member);
+  }
+}
+
+template <class Visit>
+void sample_members(DataContext& context, const store::SetView& set, size_t count,
+                    const Visit& visit) {
+  // From this share of the members on a walk is cheaper than drawing.
+  constexpr size_t kWalkShare = 3;
+  const bool few = set.is_quick_to_draw() && count <= set.size() / kWalkShare;
+  if (few) return sample_by_draws(context, set, count, visit);
+  sample_by_walk(context, set, count, visit);
+}
+
+// Removes the members only after their reply is complete.
+void pop_after_reply(DataContext& context, const store::HashedKey& key, store::Entry& entry,
+                     size_t count) {
+  std::vector<std::string> members;
+  members.reserve(count);
+  sample_members(context, store::SetView(entry), count, [&](const store::StringView& member) {
+    reply_element(context, member);
+    char digits[kInt64TextMax + 1];
+    if (!context.has_dropped_reply()) members.emplace_back(member.text(digits));
+  });
+  if (context.has_dropped_reply()) return;
+  const std::vector<std::string_view> names(members.begin(), members.end());
+  context.writer().set_remove(key, entry, names, "spop");
+}
+
+// Returns true if a reply with any of the set's members fits into memory, with all its copies.
+bool fits_any_reply(DataContext& context, const store::Entry& entry) {
+  constexpr uint64_t kReplyBytesPerByte = 32;  // a number of two bytes takes twelve
+  return context.memory() == nullptr ||
+         context.memory()->has_room(kReplyBytesPerByte * entry.memory()) ||
+         QUORIS_PLANTED("memory: a pop removes members before its reply is complete");
+}
+
 // Takes `count` members out and replies each.
 void pop(DataContext& context, const store::HashedKey& key, store::Entry& entry, size_t count) {
+  if (!fits_any_reply(context, entry)) return pop_after_reply(context, key, entry, count);
   const auto taken = [&context](const store::StringView& member) {
     context.step();
     reply_element(context, member);
@@ -29,9 +93,10 @@ void pop_many(DataContext& context) {
   if (!check_type(context, entry, store::Type::set)) return;
   if (entry == nullptr || *count == 0) return context.reply().set(0);
   const size_t popped = std::min(static_cast<size_t>(*count), store::SetView(*entry).size());
-  // The members are gone before their reply is complete.
+  constexpr uint64_t kCopyBytesPerMember = 96;  // in pop_after_reply()
   const uint64_t bytes = entry->memory() / store::SetView(*entry).size() * popped;
-  if (!context.require_memory({.allocated = 2 * bytes, .logged = bytes, .replied = bytes})) return;
+  const uint64_t copies = fits_any_reply(context, *entry) ? 0 : popped * kCopyBytesPerMember;
+  if (!context.require_memory({.allocated = 2 * bytes + copies, .logged = bytes})) return;
   context.reply().set(popped);
   pop(context, key, *entry, popped);
 }
@@ -47,37 +112,11 @@ void reply_draws(DataContext& context, const store::Entry& entry, uint64_t count
   }
 }
 
-// `count` of the members, none twice, by one walk.
-void reply_sample_by_walk(DataContext& context, const store::SetView& set, size_t count) {
-  WalkSample sample(context.rng(), count, set.size());
-  set.for_each([&](const store::StringView& member) {
-    context.step();
-    if (sample.takes_next()) reply_element(context, member);
-    return !sample.done();
-  });
-}
-
-// The same by drawing until enough have come that did not come before.
-// REQUIRES: set.is_quick_to_draw().
-void reply_sample_by_draws(DataContext& context, const store::SetView& set, size_t count) {
-  std::unordered_set<uint64_t> drawn;  // an intset's members, or the addresses of a table's
-  while (drawn.size() < count) {
-    context.step();
-    const store::StringView member = set.random(context.rng());
-    const uint64_t id = member.is_integer ? static_cast<uint64_t>(member.integer)
-                                          : reinterpret_cast<uintptr_t>(member.bytes.data());
-    if (drawn.insert(id).second) reply_element(context, member);
-  }
-}
-
 void reply_sample(DataContext& context, const store::SetView& set, size_t count) {
-  // From this share of the members on a walk is cheaper than drawing.
-  constexpr size_t kWalkShare = 3;
   context.reply().array(count);
   if (count == set.size()) return reply_members(context, set);
-  const bool few = set.is_quick_to_draw() && count <= set.size() / kWalkShare;
-  if (few) return reply_sample_by_draws(context, set, count);
-  reply_sample_by_walk(context, set, count);
+  sample_members(context, set, count,
+                 [&context](const store::StringView& member) { reply_element(context, member); });
 }
 
 void random_members(DataContext& context) {

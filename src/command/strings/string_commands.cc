@@ -94,7 +94,7 @@ struct Assignment {
   Condition condition = Condition::always;
   bool keep_ttl = false;
   int64_t expire_at_ms = store::kNoExpiry;
-  bool expire_event_first = false;  // the order of MSETEX
+  bool is_msetex = false;  // its events differ from those of SET
 };
 
 // The events of a value with a time to live.
@@ -103,16 +103,21 @@ void notify_set(DataContext& context, const store::HashedKey& key, const Assignm
     if (assignment.expire_at_ms == store::kNoExpiry) return;
     context.notify(store::EventClass::generic, "expire", key.bytes);
   };
-  if (assignment.expire_event_first) notify_expiry();
+  if (assignment.is_msetex) notify_expiry();
   context.notify(store::EventClass::string, "set", key.bytes);
-  if (!assignment.expire_event_first) notify_expiry();
+  if (!assignment.is_msetex) notify_expiry();
 }
 
-// A value whose time is past already leaves no key; the events are those of one that was there for
-// a moment.
+// A value whose time is past already leaves no key. As in Redis 8.8, SET then has the events of
+// DEL, and MSETEX those of a key that was there for a moment.
 void assign_expired(DataContext& context, const store::HashedKey& key,
                     const Assignment& assignment) {
-  if (!delete_key(context, key)) {
+  const bool has_existed = delete_key(context, key);
+  if (!assignment.is_msetex) {
+    if (has_existed) context.notify(store::EventClass::generic, "del", key.bytes);
+    return;
+  }
+  if (!has_existed) {
     context.writer().count_change();
     context.notify(store::EventClass::new_key, "new", key.bytes);
   }
@@ -276,6 +281,7 @@ void handle_getex(DataContext& context) {
   if (expires && !require_memory_to_expire(context, *entry, *expire_at_ms)) return;
 
   reply_string(context, *entry);
+  if (context.has_dropped_reply()) return;
   if (options->persist) {
     if (!entry->has_expiry()) return;
     context.writer().set_expiry(key, *entry, store::kNoExpiry);
@@ -350,7 +356,7 @@ void handle_msetex(DataContext& context) {
            {.value = context.argument(at + 1),
             .keep_ttl = options->keep_ttl,
             .expire_at_ms = *expire_at_ms,
-            .expire_event_first = true});
+            .is_msetex = true});
   }
   context.reply().integer(1);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "command/option_words.h"
 
 namespace quoris::server {
 namespace {
@@ -21,19 +22,18 @@ void set_pop_count(PopDemand& demand, std::string_view word) {
 
 PopDemand group_read_demand(std::span<const std::string_view> words) {
   PopDemand demand{.type = store::Type::stream};
-  for (size_t at = 1; at + 1 < words.size(); ++at) {
-    if (equals_ignoring_case(words[at], "GROUP")) {
-      demand.group = words[at + 1];
-      at += 2;
-    } else if (equals_ignoring_case(words[at], "COUNT")) {
-      set_pop_count(demand, words[++at]);
-    } else if (equals_ignoring_case(words[at], "STREAMS")) {
-      const auto keys = words.subspan(at + 1, (words.size() - at - 1) / 2);
+  command::OptionReader options(command::kStreamReadSyntax, words);
+  for (command::OptionWords option; options.next(option);) {
+    if (option.has_values_of("GROUP")) {
+      demand.group = option.values[0];
+    } else if (option.has_values_of("COUNT")) {
+      set_pop_count(demand, option.values[0]);
+    } else if (option.has_values_of("STREAMS")) {
+      const auto keys = option.values.first(option.values.size() / 2);
       const auto is_new = [](std::string_view id) { return id == ">"; };
       if (!demand.group.empty() && std::ranges::all_of(words.last(keys.size()), is_new)) {
         demand.keys.assign(keys.begin(), keys.end());
       }
-      break;
     }
   }
   return demand;

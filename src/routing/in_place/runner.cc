@@ -13,6 +13,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "command/option_words.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
 #include "routing/replica_reader.h"
@@ -49,12 +50,10 @@ class DecliningBlocker final : public command::Blocker {
 
 // Returns true if an XREAD would find an entry.
 bool has_stream_entry(const Waiting& waiting, DbIndex keyspace, InPlaceRunner::Arguments words) {
-  size_t at = 1;
-  while (at < words.size() && !equals_ignoring_case(words[at], "STREAMS")) at += 2;
-  const size_t streams = at < words.size() ? (words.size() - at - 1) / 2 : 0;
-  for (size_t key = at + 1; key <= at + streams; ++key) {
-    if (waiting.has_element_after({keyspace, words[key], store::Type::stream},
-                                  words[key + streams]))
+  const auto values = command::last_option(command::kStreamReadSyntax, words, "STREAMS").values;
+  const size_t streams = values.size() / 2;
+  for (size_t i = 0; i < streams; ++i) {
+    if (waiting.has_element_after({keyspace, values[i], store::Type::stream}, values[i + streams]))
       return true;
   }
   return false;

@@ -79,7 +79,10 @@ bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction
 bool CommandMemory::make_room(const MemoryNeed& need) {
   TransactionMemory& transaction = parts_.exec.transaction_memory();
   const bool fits = can_keep(need.kept) && can_allocate(need);
-  if (fits && can_replicate(need)) return true;
+  if (fits && can_replicate(need)) {
+    granted_reply_bytes_ = std::max(granted_reply_bytes_, need.replied);
+    return true;
+  }
   ++transaction.refusals;
   parts_.storage.memory_incidents().report(
       MemoryAction::refused, parts_.caller, parts_.command.full_name,
@@ -201,6 +204,15 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
                                   : net_growth(total, size_before());
 }
 
+// A write may have taken effect while it replies. So it keeps the reply that it has asked for, and
+// a number for each argument, which is about the size of its request.
+bool CommandMemory::is_reply_granted(size_t count) const {
+  constexpr uint64_t kReplyBytesPerArgument = 32;
+  return parts_.command.has(command::write) &&
+         net_growth(parts_.reply.out().size() + count, size_before()) <=
+             granted_reply_bytes_ + kReplyBytesPerArgument * parts_.arguments.size();
+}
+
 // The interpreter limits a script's reply. The output may also be sent while a script runs.
 bool CommandMemory::allows_more(size_t count) const {
   if (parts_.command.spec->group == command::CommandGroup::scripting ||
@@ -208,6 +220,7 @@ bool CommandMemory::allows_more(size_t count) const {
     return true;
   }
   parts_.storage.budget().release_free_pages_for(count);
+  if (is_reply_granted(count)) return true;
   ClientMemory& clients = parts_.exec.client_memory();
   Session* const session = parts_.caller.client_session();
   const uint64_t total = parts_.reply.out().size() + count;

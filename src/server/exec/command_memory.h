@@ -3,6 +3,7 @@
 // Stored data must fit `maxmemory`, after the eviction that the policy allows. Everything that the
 // command allocates must fit `memory-limit` at once. Handlers ask for their results and working
 // memory (base/memory_guard.h). Replies need no asking: they are checked here while they grow.
+// A write changes nothing until its reply is complete, or asks for its reply first.
 #pragma once
 
 #include <cstddef>
@@ -84,6 +85,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   };
 
   [[nodiscard]] bool allows_more(size_t count) const override;
+  [[nodiscard]] bool is_reply_granted(size_t count) const;
   void replace_reply();
 
   [[nodiscard]] uint64_t stored_bytes() const;
@@ -103,6 +105,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   Parts parts_;
   uint64_t changes_before_;
   mutable uint64_t refused_reply_bytes_ = 0;
+  uint64_t granted_reply_bytes_ = 0;
   uint64_t keepable_bytes_ = 0;  // cached, because finding it visits every database
 };
 

@@ -257,7 +257,10 @@ void handle_arrpop(DataContext& context) {
   Printer printer(context.breath(), {}, context.memory());
   // The place of an element's text in the printer, which is empty for an empty array.
   using Text = std::pair<size_t, size_t>;
+  uint64_t framing_bytes = 0;
   const auto plan = [&](Draft& draft, Value value, Position position) -> std::optional<Text> {
+    constexpr uint64_t kFramingBytesPerMatch = 16;
+    framing_bytes += kFramingBytesPerMatch;
     if (value.kind() != Kind::array) return std::nullopt;
     const size_t size = value.size();
     if (size == 0) return Text();
@@ -265,6 +268,9 @@ void handle_arrpop(DataContext& context) {
     const Item item = value.at(clamp_index(index, size)).value_or(Item());
     printer.value(item.value);
     if (printer.is_too_large()) draft.fail(printer.error());
+    if (!make_room(context.memory(), {.replied = printer.text().size() + framing_bytes})) {
+      draft.fail(kNoMemoryForCommand);
+    }
     draft.splice(position, Kind::array, item.index, 1, {});
     return Text(start, printer.text().size() - start);
   };

@@ -1,7 +1,9 @@
 // XCLAIM and XAUTOCLAIM: pending entries change their consumer.
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "types/stream/commands/group_memory.h"
@@ -67,7 +69,7 @@ class Claim {
       records_.consumer(context_.argument(3), context_.now_ms(), store::kNeverActive);
       ++changes_;
     }
-    if (changes_ == 0) return;
+    if (changes_ == 0 || context_.has_dropped_reply()) return;
     store::change_stream(
         context_.writer(), key, &entry,
         {.records = records_,
@@ -260,19 +262,20 @@ void handle_xclaim(DataContext& context) {
   }
   const auto array = context.reply().open();
   size_t taken = 0;
-  StreamId before;
+  const bool may_repeat =
+      std::ranges::adjacent_find(options->ids, std::greater_equal()) != options->ids.end();
+  std::set<StreamId> seen;
   StreamValue::Finder entries(stream);
   for (const StreamId id : options->ids) {
     // The same one twice sees what the first did.
-    if (id <= before) {
+    if (may_repeat && !seen.insert(id).second) {
       claim->finish(key, *entry);
       claim.emplace(context, group);
     }
-    before = id;
     if (claim_one(context, group, entries, *options, id, *claim)) ++taken;
   }
-  claim->finish(key, *entry);
   context.reply().close_array(array, taken);
+  claim->finish(key, *entry);
 }
 
 void handle_xautoclaim(DataContext& context) {

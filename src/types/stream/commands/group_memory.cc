@@ -20,14 +20,17 @@ Growth growth_of_delivery(const store::StreamGroup& group, std::string_view cons
 }
 
 uint64_t deliverable_entries(DataContext& context, const store::StreamGroup& group,
-                             std::string_view consumer, uint64_t count) {
+                             std::string_view consumer, uint64_t count, uint64_t planned_bytes) {
   const uint64_t each = group.growth_by_pending();
-  const uint64_t ordinary = context.granted_growth(count * each) / each;
+  const auto granted = [&](uint64_t entries, Growth kind) {
+    const uint64_t bytes = context.granted_growth(planned_bytes + entries * each, kind);
+    return net_growth(bytes, planned_bytes) / each;
+  };
+  const uint64_t ordinary = granted(count, Growth::ordinary);
   if (ordinary == count) [[likely]]
     return std::max<uint64_t>(count, 1);
   const uint64_t draining = std::min(count, draining_entries_left(group, consumer));
-  return std::max<uint64_t>(
-      {ordinary, context.granted_growth(draining * each, Growth::consumer) / each, 1});
+  return std::max<uint64_t>({ordinary, granted(draining, Growth::consumer), 1});
 }
 
 uint64_t growth_by_force(const store::StreamValue& stream, const store::StreamGroup& group,

@@ -17,9 +17,11 @@ namespace quoris::command {
 [[nodiscard]] Growth growth_of_delivery(const store::StreamGroup& group, std::string_view consumer);
 
 // Returns how many of `count` new entries the consumer may get. That is at least one, which the
-// command has asked for before it changed anything.
+// command has asked for before it changed anything. `planned_bytes` is what it will add to
+// other streams.
 [[nodiscard]] uint64_t deliverable_entries(DataContext& context, const store::StreamGroup& group,
-                                           std::string_view consumer, uint64_t count);
+                                           std::string_view consumer, uint64_t count,
+                                           uint64_t planned_bytes);
 
 // Returns the memory of the pending entries that the option FORCE creates for these IDs.
 [[nodiscard]] uint64_t growth_by_force(const store::StreamValue& stream,

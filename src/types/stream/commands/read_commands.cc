@@ -2,10 +2,12 @@
 // stream alone (WaitRequest::again).
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "command/option_words.h"
 #include "types/stream/commands/group_memory.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
@@ -51,33 +53,68 @@ struct ReadStream {
   bool is_new = false;  // ">": those that the group has not read
 };
 
-// A word with arguments; leaves `at` at the last of them. Empty: it was read.
-std::string parse_read_option(DataContext& context, bool is_group, size_t& at,
+// The changes of XREADGROUP. They wait for the end of its reply, so that a reply that is dropped
+// for lack of memory delivers nothing.
+class GroupChanges {
+ public:
+  // The records are valid until the next call.
+  StreamRecords& add(const store::HashedKey& key, store::Entry& entry, bool creates_consumer) {
+    changes_.push_back({.key = key, .entry = &entry, .creates_consumer = creates_consumer});
+    return changes_.back().records;
+  }
+
+  void apply(DataContext& context) {
+    if (changes_.empty() || context.has_dropped_reply()) return;
+    for (const Change& change : changes_) {
+      store::change_stream(context.writer(), change.key, change.entry,
+                           {.records = change.records,
+                            .event = change.creates_consumer ? "xgroup-createconsumer" : ""});
+    }
+    changes_.clear();
+    pending_bytes = 0;
+  }
+
+  uint64_t pending_bytes = 0;  // the memory of the pending entries that the changes create
+
+ private:
+  struct Change {
+    store::HashedKey key;
+    store::Entry* entry = nullptr;
+    bool creates_consumer = false;
+    StreamRecords records = {};
+  };
+
+  std::vector<Change> changes_;
+};
+
+// Returns an error, or an empty string.
+std::string parse_read_option(DataContext& context, bool is_group, const OptionWords& option,
                               ReadRequest& request) {
-  const std::string_view word = context.argument(at);
-  const size_t more = context.count() - at - 1;
-  if (is(word, "BLOCK") && more > 0) {
-    const auto timeout_ms = parse_int64(context.argument(++at));
+  if (option.has_values_of("STREAMS")) {
+    if (option.values.size() % 2 != 0) return std::string(errors::kUnbalancedStreams);
+    request.keys_at = option.values_at;
+    request.streams = option.values.size() / 2;
+  } else if (option.has_values_of("BLOCK")) {
+    const auto timeout_ms = parse_int64(option.values[0]);
     if (!timeout_ms) return std::string(errors::kTimeoutNotInteger);
     if (*timeout_ms < 0) return std::string(errors::kTimeoutNegative);
     constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
     request.timeout_ms = std::min(*timeout_ms, kMost - context.now_ms());
-  } else if (is(word, "COUNT") && more > 0) {
-    const auto count = integer_argument(context.argument(++at));
+  } else if (option.has_values_of("COUNT")) {
+    const auto count = integer_argument(option.values[0]);
     if (!count) return count.error();
     request.count = static_cast<uint64_t>(std::max<int64_t>(*count, 0));
-  } else if (is(word, "GROUP") && more > 1) {
+  } else if (option.has_values_of("GROUP")) {
     if (!is_group) return std::string(errors::kGroupOfXread);
     request.has_group = true;
-    request.group = context.argument(at + 1);
-    request.consumer = context.argument(at + 2);
-    at += 2;
-  } else if (is(word, "CLAIM") && more > 0) {
+    request.group = option.values[0];
+    request.consumer = option.values[1];
+  } else if (option.has_values_of("CLAIM")) {
     if (!is_group) return std::string(errors::kClaimOfXread);
-    request.claim_idle_ms = parse_int64(context.argument(++at));
+    request.claim_idle_ms = parse_int64(option.values[0]);
     if (!request.claim_idle_ms) return std::string(errors::kMinIdleNotInteger);
     if (*request.claim_idle_ms < 0) return std::string(errors::kMinIdleNegative);
-  } else if (is(word, "NOACK")) {
+  } else if (option.is_flag("NOACK")) {
     if (!is_group) return std::string(errors::kNoackOfXread);
     request.no_ack = true;
   } else {
@@ -88,15 +125,9 @@ std::string parse_read_option(DataContext& context, bool is_group, size_t& at,
 
 Parsed<ReadRequest> parse_read(DataContext& context, bool is_group) {
   ReadRequest request;
-  for (size_t at = 1; at < context.count(); ++at) {
-    if (is(context.argument(at), "STREAMS") && at + 1 < context.count()) {
-      request.keys_at = at + 1;
-      const size_t words = context.count() - request.keys_at;
-      if (words % 2 != 0) return std::string(errors::kUnbalancedStreams);
-      request.streams = words / 2;
-      break;
-    }
-    std::string error = parse_read_option(context, is_group, at, request);
+  OptionReader options(kStreamReadSyntax, context.arguments());
+  for (OptionWords option; options.next(option);) {
+    std::string error = parse_read_option(context, is_group, option, request);
     if (!error.empty()) return error;
   }
   if (request.keys_at == 0) return std::string(errors::kSyntax);
@@ -204,7 +235,7 @@ void reply_with_deliveries(DataContext& context, const store::StreamEntry& entry
 
 // Replies with the claimed entries, then with those that the group has not read.
 void reply_new(DataContext& context, const StreamValue& stream, const ReadRequest& request,
-               StreamRecords& records) {
+               StreamRecords& records, uint64_t& pending_bytes) {
   const StreamGroup& group = *stream.find_group(request.group);
   std::vector<std::pair<StreamId, uint64_t>> delivered;  // with the delivery count
   const auto array = context.reply().open();
@@ -222,7 +253,9 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
   const uint64_t wanted =
       request.count == 0 ? stream.size() : std::min<uint64_t>(request.count, stream.size());
   uint64_t left =
-      request.no_ack ? wanted : deliverable_entries(context, group, request.consumer, wanted);
+      request.no_ack ? wanted
+                     : deliverable_entries(context, group, request.consumer, wanted, pending_bytes);
+  const size_t claimed = delivered.size();
   const auto deliver = [&](const store::StreamEntry& entry) {
     if (request.claim_idle_ms) {
       reply_with_deliveries(context, entry, 0, 0);
@@ -239,6 +272,7 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
     stream.forward(store::next_id(last), store::kStreamIdMax, deliver);
   }
   context.reply().close_array(array, replied);
+  pending_bytes += (delivered.size() - claimed) * group.growth_by_pending();
   records.group(request.group, last, entries_read);
   if (delivered.empty()) return record_sighting(context, group, request.consumer, records);
   records.consumer(request.consumer, context.now_ms());
@@ -246,19 +280,15 @@ void reply_new(DataContext& context, const StreamValue& stream, const ReadReques
 }
 
 void reply_to_group(DataContext& context, const store::HashedKey& key, store::Entry& entry,
-                    const ReadRequest& request, const ReadStream& read) {
+                    const ReadRequest& request, const ReadStream& read, GroupChanges& changes) {
   const StreamValue& stream = store::stream_in(entry);
   const bool is_known = stream.find_group(request.group)->find(request.consumer) != nullptr;
-  StreamRecords records;
+  StreamRecords& records = changes.add(key, entry, !is_known);
   if (read.is_new) {
-    reply_new(context, stream, request, records);
+    reply_new(context, stream, request, records, changes.pending_bytes);
   } else {
     reply_history(context, stream, request, read.after, records);
   }
-  store::change_stream(
-      context.writer(), key, &entry,
-      {.records = records,
-       .event = is_known ? std::string_view() : std::string_view("xgroup-createconsumer")});
 }
 
 bool has_something(const StreamValue& stream, const ReadRequest& request, const ReadStream& read) {
@@ -295,30 +325,33 @@ bool has_claimable(DataContext& context, const StreamValue& stream, const ReadRe
 
 // A read that finds nothing creates its consumer, or resets its idle time.
 void note_empty_read(DataContext& context, const store::HashedKey& key, store::Entry& entry,
-                     const ReadRequest& request) {
+                     const ReadRequest& request, GroupChanges& changes) {
   const StreamGroup& group = *store::stream_in(entry).find_group(request.group);
   note_poll(context, group, request.consumer);
   if (group.find(request.consumer) != nullptr) return;
-  StreamRecords records;
+  StreamRecords& records = changes.add(key, entry, true);
   records.in_group(request.group);
   record_sighting(context, group, request.consumer, records);
-  store::change_stream(context.writer(), key, &entry,
-                       {.records = records, .event = "xgroup-createconsumer"});
 }
 
 // False, and nothing is replied, if there is nothing to read in any stream.
 bool reply_streams(DataContext& context, const ReadRequest& request,
-                   const std::vector<ReadStream>& reads) {
+                   const std::vector<ReadStream>& reads, GroupChanges& changes) {
+  std::set<std::string_view> seen;
   std::optional<resp::ReplyWriter::Deferred> all;
   const bool is_map = context.reply().protocol() == resp::Protocol::resp3;
   size_t streams = 0;
   for (size_t i = 0; i < request.streams; ++i) {
     const store::HashedKey key = context.key(request.keys_at + i);
+    // The second read of a stream must see the effect of the first.
+    if (request.has_group && request.streams > 1 && !seen.insert(key.bytes).second) {
+      changes.apply(context);
+    }
     store::Entry* entry = context.find_for_read(key);
     if (entry == nullptr || entry->type() != store::Type::stream) continue;
     const StreamValue& stream = store::stream_in(*entry);
     if (!has_something(stream, request, reads[i]) && !has_claimable(context, stream, request)) {
-      if (request.has_group) note_empty_read(context, key, *entry, request);
+      if (request.has_group) note_empty_read(context, key, *entry, request, changes);
       continue;
     }
     if (!all) all = context.reply().open();
@@ -326,7 +359,7 @@ bool reply_streams(DataContext& context, const ReadRequest& request,
     if (!is_map) context.reply().array(2);
     context.reply().bulk(key.bytes);
     if (request.has_group) {
-      reply_to_group(context, key, *entry, request, reads[i]);
+      reply_to_group(context, key, *entry, request, reads[i], changes);
     } else {
       reply_behind(context, stream, reads[i].after, request.count);
     }
@@ -382,7 +415,10 @@ void read_streams(DataContext& context, bool is_group) {
     if (is_group && entry != nullptr) growth.add(store::stream_in(*entry), *request, *read);
   }
   if (!context.require_growth(growth.bytes, growth.kind)) return;
-  if (reply_streams(context, *request, reads)) return;
+  GroupChanges changes;
+  const bool has_replied = reply_streams(context, *request, reads, changes);
+  changes.apply(context);
+  if (has_replied) return;
   if (!request->timeout_ms) return context.reply().null_array();
   wait_for_streams(context, *request, reads);
 }

@@ -1,6 +1,8 @@
 // Rows of the stream commands.
 #include <array>
 
+#include "base/planted.h"
+#include "command/option_words.h"
 #include "command/row_parts.h"
 #include "command/table.h"
 #include "types/stream/commands/stream_commands.h"
@@ -133,6 +135,22 @@ constexpr auto kXreadKeys = std::array{KeySpec{.flags = key_ro | key_access,
                                                .keyword_start = 1,
                                                .last_key = -1,
                                                .limit = 2}};
+
+// The key specs search for the word STREAMS, which a group or a consumer may be called too.
+bool find_stream_read_keys(const CommandTable& /*table*/,
+                           std::span<const std::string_view> arguments,
+                           std::vector<FoundKey>& keys) {
+  OptionSyntax syntax = kStreamReadSyntax;
+  if (QUORIS_PLANTED("acl: a name is taken for the word STREAMS")) {
+    syntax.forms = syntax.forms.first(1);
+  }
+  const OptionWords streams = last_option(syntax, arguments, "STREAMS");
+  for (size_t i = 0; i < streams.values.size() / 2; ++i) {
+    keys.push_back(
+        {.position = static_cast<uint32_t>(streams.values_at + i), .flags = kXreadKeys[0].flags});
+  }
+  return true;
+}
 
 constexpr auto kXreadStreamsArguments = std::to_array<Argument>({
     {.name = "key", .type = ArgumentType::key, .key_spec_index = 0, .flags = Argument::multiple},
@@ -579,6 +597,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .summary = "Returns the entries after the given ids in several streams; can block until there "
                 "are some.",
      .arguments = kXreadArguments,
+     .key_finder = &find_stream_read_keys,
      .handler = &handle_xread},
     {.name = "XREADGROUP",
      .arity = -7,
@@ -592,6 +611,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .summary = "Delivers a group's unread entries to a consumer, or its own pending ones; can "
                 "block until there are some.",
      .arguments = kXreadgroupArguments,
+     .key_finder = &find_stream_read_keys,
      .handler = &handle_xreadgroup},
     {.name = "XDEL",
      .arity = -3,
