@@ -117,6 +117,21 @@ class OneNode(Checks, unittest.TestCase):
             self.assertLess(charged, LIMIT)
         self.expect(self.node, "disconnected", "subscribe")
 
+    def test_the_send_queues_of_clients_that_have_quit_count(self):
+        self.client.pipeline([("SETRANGE", number, 130_000, "x") for number in range(600)])
+        for _ in range(60):
+            self.connect(self.node).send_raw(encode(("GET", "page")) * 15 + encode(("QUIT",)))
+            self.client.call("PING")
+            charged = anonymous_bytes(self.node.pid) + send_queue_bytes(self.node.port)
+            self.assertLess(charged, LIMIT)
+        self.expect(self.node, "disconnected", "quit")
+
+    def test_an_idle_client_leaves_no_send_queue_behind(self):
+        self.connect(self.node).send_raw(encode(("GET", "page")) * 15)
+        wait_until(lambda: send_queue_bytes(self.node.port) > 5 * len(PAGE), "replies are queued")
+        self.client.call("CONFIG", "SET", "timeout", 1)
+        self.expect_reset()
+
     def test_a_killed_client_leaves_no_send_queue_behind(self):
         killed = self.connect(self.node)
         killed_id = killed.call("CLIENT", "ID")

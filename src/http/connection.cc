@@ -440,9 +440,11 @@ void Connection::close() {
 
 // False: the client hasn't taken a byte for too long.
 bool Connection::look_at_reader(uint64_t now_ms) {
-  const size_t unsent = stream_->unsent();
+  const size_t unsent = stream_->unsent() + (step_ == Step::closing ? stream_->send_queue() : 0);
   if (unsent == 0 || std::exchange(unsent_, unsent) != unsent) unread_since_ms_ = now_ms;
-  return now_ms - unread_since_ms_ <= kUnreadMs;
+  if (now_ms - unread_since_ms_ <= kUnreadMs) return true;
+  stream_->reset_on_close();  // no budget counts the send queue of a closed socket
+  return false;
 }
 
 bool Connection::look(uint64_t now_ms) {

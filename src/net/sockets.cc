@@ -198,4 +198,13 @@ size_t send_queue_bytes(int socket) {
   return ioctl(socket, SIOCOUTQ, &bytes) == 0 && bytes > 0 ? static_cast<size_t>(bytes) : 0;
 }
 
+bool has_unsent_bytes(int socket) {
+  int bytes = 0;
+  if (ioctl(socket, SIOCOUTQNSD, &bytes) != 0 || bytes <= 0) return false;
+  // A reset frees the queue, but doesn't change that number.
+  sockaddr_storage peer{};
+  socklen_t length = sizeof peer;
+  return getpeername(socket, reinterpret_cast<sockaddr*>(&peer), &length) == 0;
+}
+
 }  // namespace quoris::net

@@ -56,4 +56,7 @@ struct UnixListenOptions {
 // the buffers that the peer of a unix socket has not read. Returns 0 after an error.
 [[nodiscard]] size_t send_queue_bytes(int socket);
 
+// Returns true if the kernel has yet to send bytes on a TCP connection that still exists.
+[[nodiscard]] bool has_unsent_bytes(int socket);
+
 }  // namespace quoris::net

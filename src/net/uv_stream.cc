@@ -20,6 +20,9 @@ namespace quoris::net {
 
 namespace {
 
+// No event tells that the kernel has sent everything. The checks' interval doubles up to this.
+constexpr uint64_t kDrainCheckMsMax = 1'000;
+
 // The first pieces of `chain`, at most `limit_bytes` of them, as libuv wants them.
 // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): `buffers` is filled up to `count`
 struct Slice {
@@ -129,8 +132,9 @@ void UvStream::attach(StreamHandler& handler) {
 
 void UvStream::run_deferred() {
   if (state_ <= State::lingering || handler_ == nullptr) return;
-  if (state_ == State::finishing && queue_ != nullptr) return;
+  if (state_ == State::finishing && (queue_ != nullptr || waits_for_kernel())) return;
   state_ = State::closed;
+  drain_timer_.reset();
   std::exchange(handler_, nullptr)->on_closed();
 }
 
@@ -223,7 +227,7 @@ void UvStream::read_now() {
 // Writing.
 
 void UvStream::write(ByteChain&& bytes) {
-  if (bytes.empty() || state_ == State::closed) {
+  if (bytes.empty() || state_ == State::closed || drain_timer_ != nullptr) {
     bytes.clear();
     return;
   }
@@ -333,6 +337,24 @@ void UvStream::half_close() {
   state_ = State::lingering;
   if (queue_ == nullptr) shutdown(descriptor(), SHUT_WR);
   resume_reading();
+}
+
+bool UvStream::waits_for_kernel() {
+  if (unix_ || !has_unsent_bytes(descriptor())) return false;
+  if (drain_timer_ == nullptr) {
+    shutdown(descriptor(), SHUT_WR);
+    drain_timer_ = make_uv_handle<uv_timer_t>();
+    uv_timer_init(loop_.raw(), drain_timer_.get());
+    drain_timer_->data = this;
+  }
+  const uint64_t interval_ms =
+      std::clamp<uint64_t>(2 * uv_timer_get_repeat(drain_timer_.get()), 1, kDrainCheckMsMax);
+  const auto check = [](uv_timer_t* timer) {
+    auto* self = static_cast<UvStream*>(timer->data);
+    self->loop_.defer(*self);
+  };
+  uv_timer_start(drain_timer_.get(), check, interval_ms, interval_ms);
+  return true;
 }
 
 void UvStream::fail_write() {

@@ -9,6 +9,8 @@
 // only shut its sending side gets what is pending then, and what a handler that says so in on_end()
 // sends later. The handler is not called after on_closed(). on_drained() is called from the loop,
 // and only after output had to wait.
+// An orderly close also waits until the kernel has sent all output, because the memory budget can
+// neither count nor free the send queue of a closed socket.
 // A pending write outlives a stream that is destroyed, but its bytes are freed with the stream.
 // Limits: below. Errors: of a read or a write, they end in on_closed().
 #pragma once
@@ -121,6 +123,9 @@ class UvStream final : public Stream, private Deferred {
   void slice_done(int status);
   static void on_slice_done(uv_write_t* request, int status);
 
+  // Returns true if the kernel has output left. The stream then ends its output, and checks again.
+  [[nodiscard]] bool waits_for_kernel();
+
   void fail_write();
   // The connection is of no use any more: drops what waits, tells the handler behind the turn.
   void fail();
@@ -131,6 +136,7 @@ class UvStream final : public Stream, private Deferred {
   UvPtr<Socket> socket_;
   WriteQueue* queue_ = nullptr;  // owned by libuv's pending write; null when nothing waits
   SendQueue send_queue_;
+  UvPtr<uv_timer_t> drain_timer_;  // null until a close waits for the kernel
   uint64_t read_turn_ = 0;
   uint32_t read_bytes_ = 0;  // in read_turn_
   int descriptor_ = -1;      // a copy of the handle's, which is rarely in the cache for a reply

@@ -128,6 +128,30 @@ TEST_CASE("stream: the kernel's send queue is counted until it drains or is clos
   CHECK(SendQueue::total_bytes() == 0);
 }
 
+TEST_CASE("stream: a close keeps the kernel's send queue counted", "[net]") {
+  Pair pair;
+  size_t sent = 0;
+  for (; pair.stream().counted_send_queue() < kSliceBytes / 4; sent += kSliceBytes / 16) {
+    REQUIRE(sent < 256 * kSliceBytes);
+    pair.stream().write(chunked(pattern(kSliceBytes / 16)));
+    pair.loop().run_once();
+  }
+  pair.stream().close_after_write();
+  pump(pair.loop());
+  REQUIRE(pair.session->closed == 0);
+
+  SECTION("until the client has read all") {
+    size_t received = 0;
+    pump_until(pair.loop(), [&] {
+      received += pair.client.receive().size();
+      return pair.client.ended();
+    });
+    CHECK(received == sent);
+  }
+  SECTION("until the client is gone") { pair.client.abort(); }
+  pump_until(pair.loop(), [&] { return pair.session->closed == 1; });
+}
+
 TEST_CASE("stream: one block larger than a slice is sent whole", "[net]") {
   Pair pair;
   const std::string reply = pattern(9'999'999);

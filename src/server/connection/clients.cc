@@ -187,6 +187,8 @@ void Clients::check(Session& session) {
   if (timeout_ms == 0 || exempt || idle_ms <= timeout_ms) return;
   runtime_.log().write(LogLevel::verbose, "closing client id={}: idle for more than `timeout`",
                        raw(session.id()));
+  // The client has stopped reading, and no budget counts the send queue of a closed socket.
+  if (session.stream().counted_send_queue() > 0) session.stream().reset_on_close();
   session.close_now();
 }
 

@@ -276,7 +276,8 @@ size_t Session::output_memory() const {
 }
 
 bool Session::has_progressed() {
-  const size_t unsent = stream_->unsent();
+  const size_t unsent =
+      stream_->unsent() + (stream_->counted_send_queue() > 0 ? stream_->send_queue() : 0);
   const uint64_t unseen = stream_->unseen();
   const bool has_taken = std::exchange(last_unsent_, unsent) != unsent;
   return std::exchange(last_unseen_, unseen) != unseen || has_taken;
