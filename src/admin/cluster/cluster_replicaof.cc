@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +14,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "monitoring/cluster_reports.h"
 #include "routing/merging.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
@@ -28,6 +31,10 @@ constexpr std::string_view kPromotionCancelled =
     "TRYAGAIN the partitions are not at one offset of the source, or another REPLICAOF has "
     "cancelled the promotion. Wait for master_link_status:up, or accept missing writes with "
     "REPLICAOF NO ONE FORCE";
+
+constexpr std::string_view kPromotionBeforeCount =
+    "TRYAGAIN this standby has not synced with its source, and not all primaries have confirmed "
+    "that it has keys. Try again, or use REPLICAOF NO ONE FORCE";
 
 // Reads from every partition at QUORUM. The requests carry this node's map, so afterwards every
 // primary that can still commit rejects writes from an earlier replication link.
@@ -81,40 +88,85 @@ std::optional<topology::MapChange> remove_obsolete_loading_flag(const topology::
   return while_loading_unchanged(map, std::string(kSourceLoadingSetting), std::nullopt);
 }
 
+// The state of one REPLICAOF NO ONE.
+struct Promotion {
+  bool is_forced = false;
+  std::string no_source{};  // the new value of the source setting
+  bool are_keys_confirmed = false;
+  std::string_view refusal{};
+};
+
 // A change is proposed whatever this node's map says, because the map may be stale.
-void end_cluster_source(NodeContext& context, bool is_forced) {
-  Modules& node = context.node();
-  const std::string none = format_no_source(node.runtime.env().rng.below(UINT64_MAX));
-  // Shared by the step and the fence, which both outlive this call.
-  const auto refusal = std::make_shared<std::string_view>();
-  const auto step = [&node, none, is_forced, refusal](
-                        const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
-    const std::string name(kSourceSetting);
-    if (is_forced || QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
-      return topology::SetSetting{.name = name, .value = none};
-    }
-    // This node may have learned of the source only from the refusal of its first proposal.
-    node.replicaof.look();
-    if (node.replicaof.awaits_full_sync() &&
-        !QUORIS_PLANTED("server: a node with a stale map promotes an empty standby")) {
-      *refusal = kPromotionBeforeSync;
-      return std::nullopt;
-    }
-    *refusal = is_loading_from_source(map) ? kPromotionWhileLoading : "";
-    if (refusal->empty()) {
-      const std::optional<SourceSetting> source = source_in(map);
-      if (source && source->is_fenced()) return begin_promotion(map);
-      return while_source_unchanged(map, name, none);
-    }
+std::optional<topology::MapChange> promotion_step(Modules& node, Promotion& promotion,
+                                                  const topology::ClusterMap& map) {
+  const std::string name(kSourceSetting);
+  promotion.refusal = {};
+  if (promotion.is_forced || QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
+    return topology::SetSetting{.name = name, .value = promotion.no_source};
+  }
+  if (is_loading_from_source(map)) {
+    promotion.refusal = kPromotionWhileLoading;
     const std::string flag(kSourceLoadingSetting);
     return while_loading_unchanged(map, flag, *map.find_setting(flag));
-  };
-  const auto fence = [&node, refusal, client = context.session().id()](const ChangeDone& done) {
-    if (!refusal->empty()) return done(std::string(*refusal));
+  }
+  // This node may have learned of the source only from the refusal of its first proposal.
+  node.replicaof.look();
+  if (!QUORIS_PLANTED("server: a node with a stale map promotes an empty standby")) {
+    if (node.replicaof.awaits_full_sync()) {
+      promotion.refusal = kPromotionBeforeSync;
+    } else if (!promotion.are_keys_confirmed && node.shared_data != nullptr &&
+               node.replicaof.lacks_first_sync() &&
+               !QUORIS_PLANTED("server: a node with stale keys promotes an empty standby")) {
+      promotion.refusal = kPromotionBeforeCount;
+    }
+    if (!promotion.refusal.empty()) return std::nullopt;
+  }
+  const std::optional<SourceSetting> source = source_in(map);
+  if (source && source->is_fenced()) return begin_promotion(map);
+  return while_source_unchanged(map, name, promotion.no_source);
+}
+
+// Asks the primaries, because this node's replicas and the members' reports may be stale. Calls
+// `done` with an error unless the site has keys.
+void confirm_keys(Modules& node, ChangeDone done) {
+  ClusterKeyspace& keyspace = node.reports->keyspace;
+  keyspace.refresh([&node, &keyspace, done = std::move(done)] {
+    const auto has_keys = [](const ShownDatabase& database) { return database.totals.keys > 0; };
+    std::string_view error = kPromotionBeforeCount;
+    if (keyspace.is_complete())
+      error = std::ranges::any_of(keyspace.databases(), has_keys) ? "" : kPromotionBeforeSync;
+    node.replicaof.at_next_turn([done, error] { done(std::string(error)); });
+  });
+}
+
+void end_cluster_source(NodeContext& context, bool is_forced) {
+  Modules& node = context.node();
+  // Shared by the steps and the callbacks, which outlive this call.
+  const auto promotion = std::make_shared<Promotion>(
+      Promotion{.is_forced = is_forced,
+                .no_source = format_no_source(node.runtime.env().rng.below(UINT64_MAX))});
+  const std::vector<ChangeStep> steps{[&node, promotion](const topology::ClusterMap& map) {
+                                        return promotion_step(node, *promotion, map);
+                                      },
+                                      &remove_obsolete_loading_flag};
+  const auto fence = [&node, promotion, client = context.session().id()](const ChangeDone& done) {
+    if (!promotion->refusal.empty()) return done(std::string(promotion->refusal));
     if (node.shared_data == nullptr) return done({});
     await_promoted_map(node, client, node.runtime.env().clock.monotonic_ns(), done);
   };
-  change_map(context, {step, &remove_obsolete_loading_flag}, {}, fence);
+  // Owns the map change that follows the count of keys, for as long as the client waits.
+  const auto second_try = std::make_shared<std::shared_ptr<void>>();
+  change_map(context, steps, {},
+             [&node, promotion, steps, fence, second_try](const ChangeDone& done) {
+               if (promotion->refusal != kPromotionBeforeCount) return fence(done);
+               confirm_keys(node, [&node, promotion, steps, fence, done,
+                                   weak = std::weak_ptr(second_try)](std::string error) {
+                 const auto owner = weak.lock();
+                 if (owner == nullptr || !error.empty()) return done(std::move(error));
+                 promotion->are_keys_confirmed = true;
+                 *owner = start_map_change(node, steps, fence, done);
+               });
+             });
 }
 
 void begin_cluster_source(NodeContext& context, const HostPort& address, bool is_forced) {

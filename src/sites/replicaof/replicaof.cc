@@ -89,9 +89,9 @@ void Replicaof::update_gate() {
   gate.set(GateReason::never_synced, is_active() && has_never_synced());
 }
 
-// A site with keys serves them: it may have restarted while its source is down.
-bool Replicaof::has_never_synced() const {
-  if (QUORIS_PLANTED("server: a standby that has never synced serves reads")) return false;
+bool Replicaof::lacks_first_sync() const {
+  if (!source_ || QUORIS_PLANTED("server: a standby that has never synced serves reads"))
+    return false;
   LocalJournal& journal = storage_.journal();
   const bool has_followed = runtime_.cluster() == nullptr
                                 ? journal.status().header.is_following
@@ -100,7 +100,12 @@ bool Replicaof::has_never_synced() const {
   const SourceStatus link = status();
   const bool is_new =
       source_->is_unconfirmed || source_->may_replace || link.replication_id.empty();
-  if (link.is_up() || !is_new) return false;
+  return is_new && !link.is_up();
+}
+
+// A site with keys serves them: it may have restarted while its source is down.
+bool Replicaof::has_never_synced() const {
+  if (!lacks_first_sync()) return false;
   // The first keys may arrive before all partitions know of the full sync.
   if (runtime_.gate().has(GateReason::never_synced) && runtime_.cluster() != nullptr &&
       is_loading_from_source(runtime_.cluster()->map())) {

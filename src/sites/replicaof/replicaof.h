@@ -121,6 +121,9 @@ class Replicaof {
   // Returns true if the site lacks its source's data, and no full sync is loading it.
   [[nodiscard]] bool awaits_full_sync() const;
 
+  // Returns true if nothing shows that the site has ever synced. Its keys, if any, are its own.
+  [[nodiscard]] bool lacks_first_sync() const;
+
   // Returns true if this node's link has had a Sentinel's hello message within five seconds.
   [[nodiscard]] bool is_source_monitored() const;
 
