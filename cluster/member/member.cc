@@ -6,7 +6,6 @@
 #include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
-#include "cluster/control/identity/set_aside.h"
 #include "cluster/member/gossiped_load.h"
 #include "cluster/member/switchboard.h"
 #include "cluster/topology/features.h"
@@ -245,15 +244,6 @@ void Member::set_load(const NodeLoad& load) { control_->set_load(gossiped_load::
 
 void Member::report_room(std::optional<topology::RoomReport> room) {
   control_->monitor().set_room(std::move(room));
-}
-
-void Member::delete_set_aside(Disk& disk, Log& log) {
-  const control::Self& self = control_->self();
-  if (self.file.rejoined_at_s == 0 || !control::delete_set_aside(disk, self.directory)) return;
-  log.write(
-      LogLevel::notice,
-      "cluster: deleting the files in {}, because the disk is short and all replicas are in sync",
-      control::kSetAsideName);
 }
 
 void Member::set_index_state(topology::IndexState state) { control_->set_index_state(state); }

@@ -216,8 +216,6 @@ class Member final : public TurnHandler {
   void set_load(const NodeLoad& load);
   // Sets the sizes and limits by which the leader checks moves.
   void report_room(std::optional<topology::RoomReport> room);
-  // Deletes the files from before this node's last rejoin, in the background.
-  void delete_set_aside(Disk& disk, Log& log);
 
   // Tell the Raft leader that this node is about to stop, and that its policy may evict any key.
   void set_draining(bool is_draining);

@@ -173,6 +173,8 @@ class Standalone(TwoSites):
 
         [saved] = pathlib.Path(site[-1].folder).rglob("diverged-*.aof")
         self.assertNotIn("inexact", saved.name)
+        wait_until(lambda: saved.name.encode() in old.call("INFO", "conditions"),
+                   "a notice names the file", PATIENCE_S)
         with standby.client() as replay:
             replay.send_raw(saved.read_bytes() + b"QUIT\r\n")
             replay.read_to_end()

@@ -13,6 +13,7 @@
 #include "config/stored_users.h"
 #include "monitoring/cluster_reports.h"
 #include "monitoring/recorder.h"
+#include "monitoring/verdict/kept_files.h"
 #include "monitoring/verdict/node_conditions.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
@@ -72,6 +73,7 @@ Node::Node(const Parts& parts)
           connections_, exec_.rights())),
       modules_(assemble_modules()),
       recorder_(std::make_unique<Recorder>(modules_)),
+      kept_files_(std::make_unique<KeptFiles>()),
       failover_(std::make_unique<Failover>(modules_)) {
   modules_.failover = failover_.get();
   disk_backlog_ = std::make_unique<DiskBacklog>(runtime_, storage_, *journal_);
@@ -402,6 +404,7 @@ void Node::tick() {
     storage_.indexing().on_second(now_ns);
     exec_.search().waits().on_second();
     storage_.durability().tick();
+    kept_files_->tick(modules_);
     exec_.rights().rates().prune(now_ns);
     if (stored_users_) stored_users_->tick();
     exec_.absent_watches().age();

@@ -28,6 +28,7 @@ namespace quoris::server {
 class CarriedUsers;
 class FinalSync;
 class FunctionJournal;
+class KeptFiles;
 class MessageJournal;
 class StoredUsers;
 
@@ -180,6 +181,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Recorder> recorder_;
   ConditionReporter condition_reporter_;
   RoomReporter room_reporter_;
+  std::unique_ptr<KeptFiles> kept_files_;
   CacheLosses cache_losses_;
   FsyncPolicyWatch fsync_policy_;
   std::unique_ptr<Failover> failover_;

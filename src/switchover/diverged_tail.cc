@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/conditions/table.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "persistence/paths.h"
@@ -225,6 +226,7 @@ void DivergedTail::commit() {
       },
       [this, path] {
         stage_ = Stage::done;
+        node_.runtime.conditions().raise(Condition::writes_set_aside);
         node_.runtime.log().write(
             LogLevel::warning,
             "the full sync from {} discards writes that only this site has. {} saved in {} ({} "

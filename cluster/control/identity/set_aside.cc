@@ -216,9 +216,13 @@ Status check_room_to_set_aside(Disk& disk, const std::string& directory) {
 bool delete_set_aside(Disk& disk, const std::string& directory) {
   const std::string aside = persistence::join(directory, kSetAsideName);
   if (member_state_bytes(disk, aside) == 0) return false;
-  // After a failure the disk's condition stays, and the next start tries again.
-  disk.submit([&disk, aside] { return remove_member_state(disk, aside); },
-              [](const Status& /*status*/) {});
+  // After a failure, the next start tries again.
+  disk.submit(
+      [&disk, aside] {
+        const Status removed = remove_member_state(disk, aside);
+        return removed ? disk.sync_directory(aside) : removed;
+      },
+      [](const Status& /*status*/) {});
   return true;
 }
 

@@ -20,6 +20,10 @@ constexpr uint64_t kDiscardedWarningIntervalUs = 60'000'000;
 
 }  // namespace
 
+bool is_discarded_file(std::string_view name) {
+  return name.starts_with(kDiscardedPrefix) && name.ends_with(kDiscardedSuffix);
+}
+
 bool DiscardedWrites::is_enabled() const {
   return parts_.disk != nullptr && parts_.journal.has_log() &&
          !QUORIS_PLANTED("restore: an outvoted replica keeps nothing");
@@ -98,7 +102,7 @@ Status DiscardedWrites::remove_old_files() {
   size_t files = 0;
   uint64_t bytes = 0;
   for (auto name = names->rbegin(); name != names->rend(); ++name) {
-    if (!name->starts_with(kDiscardedPrefix) || !name->ends_with(kDiscardedSuffix)) continue;
+    if (!is_discarded_file(*name)) continue;
     const std::string path = staging_.path_of(*name);
     if (const auto file = parts_.disk->open(path, Disk::Open::read)) {
       if (const Result<uint64_t> size = (*file)->size()) bytes += *size;

@@ -19,6 +19,8 @@ namespace quoris::data {
 inline constexpr std::string_view kDiscardedPrefix = "discarded-";
 inline constexpr size_t kDiscardedFilesMax = 8;
 
+[[nodiscard]] bool is_discarded_file(std::string_view name);
+
 class DiscardedWrites {
  public:
   // A replica's part of the file. The file stays open while a part exists.

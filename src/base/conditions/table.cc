@@ -585,6 +585,12 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "this node never updates the dump or AOF that Redis left, so a job that copies it "
               "saves stale data",
      .remedy = "Replace such jobs with `quoris backup`, and move Redis's files away."},
+    {.id = Condition::writes_set_aside,
+     .name = "writes-set-aside",
+     .severity = Severity::notice,
+     .cause = "`diverged-*.aof` or `damaged-<n>` in the data directory may hold the only copy of "
+              "acknowledged writes",
+     .remedy = "Recover what you need, and then move or delete these files. They never expire."},
 });
 
 }  // namespace

@@ -110,6 +110,7 @@ enum class Condition : uint8_t {
 
   standby_users_differ,
   redis_files_stale,
+  writes_set_aside,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.

@@ -1,18 +1,13 @@
 #include "monitoring/verdict/room_reporter.h"
 
-#include <algorithm>
-#include <array>
 #include <optional>
 #include <utility>
 
 #include "base/units.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/closed_members.h"
 #include "cluster/topology/healing.h"
-#include "cluster/topology/losses.h"
 #include "monitoring/cluster_reports.h"
 #include "monitoring/parts.h"
-#include "monitoring/verdict/verdict.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/replica_memory.h"
 #include "server/storage/room_meter.h"
@@ -23,21 +18,6 @@ namespace {
 
 // Beyond `heal-after`: the time for a platform to delete the old machine, and for the moves.
 constexpr uint64_t kRecentJoinNs = uint64_t{3600} * kNsPerSecond;
-
-bool needs_disk_space(Runtime& runtime) {
-  return runtime.conditions().has(Condition::disk_low) ||
-         runtime.conditions().has(Condition::disk_full) ||
-         closed_for(runtime.cluster()->map(), runtime.cluster()->number()) == topology::kLacksDisk;
-}
-
-bool has_all_data_replicated(MonitoringParts& node) {
-  constexpr std::array kDoubts = {Condition::not_settled, Condition::member_down,
-                                  Condition::member_silent, Condition::keys_unavailable,
-                                  Condition::too_few_replicas};
-  const Verdict verdict = verdict_of(node);
-  return !topology::has_unacknowledged_loss(node.runtime.cluster()->map()) &&
-         std::ranges::none_of(kDoubts, [&verdict](Condition one) { return verdict.has(one); });
-}
 
 }  // namespace
 
@@ -54,10 +34,6 @@ void RoomReporter::tick(MonitoringParts& node) {
   }
   due_ns_ = now_ns + tick_delay_us(node.runtime.env(), kUsPerSecond) * kNsPerUs;
   measured_ = cluster->map().version;
-  if (!has_deleted_old_files_ && needs_disk_space(node.runtime) && has_all_data_replicated(node)) {
-    has_deleted_old_files_ = true;
-    cluster->delete_set_aside(node.runtime.env().disk, node.runtime.log());
-  }
   topology::RoomReport room = measure_room(node.runtime, node.storage);
   const topology::ClusterMap& map = cluster->map();
   if (std::exchange(was_newcomer_, is_waiting_newcomer(map, cluster->number())) &&

@@ -1,5 +1,4 @@
-// RoomReporter: tells the cluster how much room this member has. If its disk is short, it first
-// gives up the files from before its last rejoin.
+// RoomReporter: tells the cluster how much room this member has.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,6 @@ class RoomReporter {
   uint64_t recent_until_ns_ = 0;  // see RoomReport::has_joined_recently
   bool was_newcomer_ = false;
   LogIndex measured_{0};  // the map version of the last report
-  bool has_deleted_old_files_ = false;
 };
 
 }  // namespace quoris::server
