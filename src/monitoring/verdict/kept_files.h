@@ -2,7 +2,7 @@
 //
 // `diverged-*.aof` and `damaged-<n>` may hold the only copy of acknowledged writes. They never
 // expire, and the notice `writes-set-aside` names them. Other files expire with
-// `restore-retention`, but only while the cluster has all its data (cluster/member/expiring_files.h).
+// `restore-retention`, but only while the cluster has all its data (see member::ExpiringFiles).
 #pragma once
 
 #include <map>
