@@ -63,6 +63,16 @@ TEST_CASE("rules: one for takeovers that is taken out of whole nodes shows", "[s
   check_shows(rule);
 }
 
+TEST_CASE("rules: a takeover that one replica decides shows with the default policy", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = options_of(
+      {"--shared", "--time", "12s", "--faults", "crash_ahead", "--appendfsync", "always"});
+  options.plant = "data: one copy decides a takeover";
+  // About one seed in six finds it.
+  CHECK(seed_that_finds(options, {.checker = "replication", .words = "was acknowledged"},
+                        {.count = 60}));
+}
+
 TEST_CASE("rules: one for numbered databases that is taken out of whole nodes shows", "[sim]") {
   check_shows({"data: a hint forgets its database",
                "stamps",
