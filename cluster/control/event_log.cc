@@ -34,10 +34,6 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
     return ": its disk is failing. A STALE node is up but cannot be a primary; check its disk and "
            "free space";
   }
-  if ((seen->notes.flags & membership::Notes::kScriptFailover) != 0) {
-    return ": a long-running script blocks it. A STALE node is up but cannot be a primary; wait "
-           "for the script, or stop it with SCRIPT KILL FORCE on that node";
-  }
   if ((seen->notes.flags & membership::Notes::kLoading) != 0) {
     return ": it is loading its data. A STALE node is up but cannot be a primary; no action is "
            "needed";

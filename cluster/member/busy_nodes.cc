@@ -74,15 +74,6 @@ void BusyNodes::note_script(const LongScript& script) {
   script_.number = number;
 }
 
-bool BusyNodes::fail_over() {
-  QUORIS_ASSERT(script_.is_past_threshold);
-  if (is_failing_over_ || !can_fail_over()) return false;
-  is_failing_over_ = true;
-  accuse_of_failure();
-  control_.status().set_flag(membership::Notes::kScriptFailover, true);
-  return true;
-}
-
 bool BusyNodes::can_fail_over() const {
   return control_.map().replication_in_force >= kFailoverReplicasMin;
 }
@@ -97,8 +88,6 @@ bool BusyNodes::take_kill() {
 
 void BusyNodes::end_script() {
   const LongScript ended = std::exchange(script_, {});
-  is_failing_over_ = false;
-  control_.status().set_flag(membership::Notes::kScriptFailover, false);
   if (is_busy_ && ended.is_past_threshold) send_notices();
 }
 

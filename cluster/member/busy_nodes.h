@@ -58,10 +58,7 @@ class BusyNodes final : public BusyPeers {
 
   // Describes the running script. Called each time the script yields. Assigns `script.number`.
   void note_script(const LongScript& script);
-  // Lets other nodes take over this node's partitions until the script ends. Returns false if the
-  // failover has already begun, or if the partitions have too few replicas for one. Members of
-  // 0.6.0 do this for a script that they can't undo, and the simulator plays them.
-  bool fail_over();
+  // Returns true if the partitions have enough replicas to do without this node.
   [[nodiscard]] bool can_fail_over() const;
   // Returns true if another node has killed the script, which must end now.
   [[nodiscard]] bool take_kill();
@@ -139,7 +136,6 @@ class BusyNodes final : public BusyPeers {
   uint64_t to_kill_ = 0;
   bool is_kill_forced_ = false;
   uint64_t killed_ = 0;
-  bool is_failing_over_ = false;
 
   Timeouts timeouts_;
   std::function<uint64_t()> memory_excess_ = [] { return uint64_t{0}; };

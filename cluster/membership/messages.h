@@ -80,16 +80,14 @@ struct Notes {
   static constexpr uint32_t kIndexStateShift = 7;  // a topology::IndexState
   static constexpr uint32_t kIndexState = 3U << kIndexStateShift;
   static constexpr uint32_t kEvicts = 1U << 9;  // it may evict any key to make room
-  // A script has blocked the member for too long: others are to take over its partitions.
-  static constexpr uint32_t kScriptFailover = 1U << 10;
+  // Bit 10 is reserved: releases up to 0.7.0 mark a member that sets it as STALE.
   static constexpr uint32_t kDraining = 1U << 11;  // it still serves, but is about to stop
   // Redundancy: `spare` plus one (0: not known), and `is_damaged`.
   static constexpr uint32_t kSpare = 0x7000;
   static constexpr uint32_t kDamaged = 0x8000;
   // Partitions that it leads and of which not all copies are in line, and one more; 0: not known.
   static constexpr uint32_t kBehind = 0x7FFF'0000;
-  // Redundancy::is_interrupted. Release 0.6.0 would take it for a part of kBehind.
-  static constexpr uint32_t kInterrupted = 1U << 31;
+  static constexpr uint32_t kInterrupted = 1U << 31;  // Redundancy::is_interrupted
 
   uint64_t map_version = 0;     // of the cluster map that it has applied
   int64_t clock_offset_us = 0;  // ClusterTime::error_us()

@@ -545,17 +545,20 @@ bool Machine::breathe_in_script() {
   if (!life_->script) return false;
   member::Member& member = *life_->member;
   const uint64_t now_us = world_.now_us();
-  if (now_us >= life_->script->ends_us) {
+  const bool is_overdue = now_us >= life_->script->threshold_us;
+  // As in ScriptRun::enforce_time_limits(), for a script that has written.
+  const bool is_undone =
+      is_overdue && now_us >= life_->script->failover_us && member.busy().can_fail_over();
+  if (is_undone) QUORIS_REACHED("sim: an overdue script is undone and ended");
+  if (is_undone || now_us >= life_->script->ends_us) {
     member.control().end_breath();
     member.busy().end_script();
     member.busy().end_request();
     life_->script.reset();
     return false;
   }
-  const bool is_overdue = now_us >= life_->script->threshold_us;
   member.busy().begin_request(life_->script->request);
   member.busy().note_script({.has_written = true, .is_past_threshold = is_overdue});
-  if (is_overdue && now_us >= life_->script->failover_us) member.busy().fail_over();
   member.begin_breath();
   member.run_turn();
   member.end_breath();

@@ -93,7 +93,7 @@ class Machine final : private server::NodeEdge,
   struct LongScript {
     uint64_t ends_us = 0;
     uint64_t threshold_us = 0;            // from then on it is past busy-reply-threshold
-    uint64_t failover_us = 0;             // and past busy-failover-delay
+    uint64_t failover_us = 0;             // and past busy-failover-delay, which may end it
     member::RunningRequest request = {};  // which counts as running meanwhile
   };
 

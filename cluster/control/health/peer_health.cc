@@ -18,8 +18,8 @@ Liveness PeerHealth::liveness(NodeNumber node) const {
 
 bool PeerHealth::is_well(NodeNumber node) const {
   using membership::Notes;
-  constexpr uint32_t kUnfit = Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading |
-                              Notes::kDeclinesPartitions | Notes::kScriptFailover;
+  constexpr uint32_t kUnfit =
+      Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading | Notes::kDeclinesPartitions;
   return liveness(node) == Liveness::alive && (gossip_->find(node)->notes.flags & kUnfit) == 0;
 }
 

@@ -223,10 +223,6 @@ class Decider {
                       std::back_inserter(orders_.changes));
   }
 
-  [[nodiscard]] static bool asks_for_failover(const MemberView& seen) {
-    return (seen.flags & membership::Notes::kScriptFailover) != 0;
-  }
-
   [[nodiscard]] static bool has_disk(const MemberView& seen) {
     return (seen.flags & membership::Notes::kDiskFailing) == 0;
   }
@@ -247,13 +243,12 @@ class Decider {
   [[nodiscard]] bool is_unfit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
     const bool is_loading = map_.shares_data() && (seen.flags & membership::Notes::kLoading) != 0;
-    return !has_disk(seen) || asks_for_failover(seen) || is_loading ||
-           (offset && !is_right(member, *offset));
+    return !has_disk(seen) || is_loading || (offset && !is_right(member, *offset));
   }
 
   [[nodiscard]] bool is_fit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
-    return has_disk(seen) && !asks_for_failover(seen) && offset && is_right(member, *offset);
+    return has_disk(seen) && offset && is_right(member, *offset);
   }
 
   // A member that is up needs no such check, because it requests no lease while it loads.

@@ -1,8 +1,8 @@
 // Scenario: scripts hold nodes for seconds, while clients increment keys that are each used once.
 // In most runs, other clients send scripts across partitions, which hold a node each time they run.
 //
-// A reply is -UNCERTAIN only if its request has met a fault, or a failover that a script caused. At
-// the end each acknowledged INCR has run once, no refused one has run, and none has run twice.
+// A reply is -UNCERTAIN only if its request has met a fault; a script is none. At the end each
+// acknowledged INCR has run once, no refused one has run, and none has run twice.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -82,11 +82,9 @@ class LongScripts final : public Scenario {
   [[nodiscard]] static std::string key_of(size_t index) { return fmt::format("busy:{}", index); }
 
   void on_process(Machine& machine, ProcessEvent /*event*/) override {
-    if (machine.is_leaving()) note_failure(world().now_us(), world().now_us());
-  }
-
-  void note_failure(uint64_t from_us, uint64_t to_us) {
-    failures_.push_back({.from_us = from_us, .to_us = to_us + Disturbances::kGraceUs});
+    if (!machine.is_leaving()) return;
+    const uint64_t now_us = world().now_us();
+    exits_.push_back({.from_us = now_us, .to_us = now_us + Disturbances::kGraceUs});
   }
 
   void on_cpu_clock(Machine& machine) override {
@@ -105,7 +103,6 @@ class LongScripts final : public Scenario {
       script.threshold_us = now_us + rng_.below(kScriptMaxUs / 2);
       if (rng_.chance(200)) script.failover_us = script.threshold_us + kUsPerSecond;
     }
-    if (script.failover_us < script.ends_us) note_failure(script.failover_us, script.ends_us);
     machine.run_long_script(script);
   }
 
@@ -168,7 +165,7 @@ class LongScripts final : public Scenario {
         return true;
     }
     return faults.of_network(open.from_us, open.to_us) ||
-           std::ranges::any_of(failures_, [&](const auto& one) { return one.meets(open); });
+           std::ranges::any_of(exits_, [&](const auto& one) { return one.meets(open); });
   }
 
   [[nodiscard]] bool has_met_fault_point(const Reply& reply) const {
@@ -221,7 +218,7 @@ class LongScripts final : public Scenario {
   bool has_threshold_;  // false: busy-reply-threshold is off
   std::deque<ScriptedClient> clients_;
   std::vector<Write> writes_;
-  std::vector<Disturbances::Span> failures_;  // scripts' failovers, and the exits of leaving nodes
+  std::vector<Disturbances::Span> exits_;  // of leaving nodes
 };
 
 // Faults are frequent enough to meet most of the requests that wait for a script.

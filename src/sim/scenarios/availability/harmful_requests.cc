@@ -1,5 +1,6 @@
 // Scenario: requests that crash or stall every primary and sequencer that runs them, one at a time.
-// Each may cost one process. The writes around it in its pipeline run at most once.
+// Each may cost one process, unless the node can end it. The writes around it in its pipeline run
+// at most once.
 #include <fmt/format.h>
 
 #include <optional>
@@ -60,39 +61,42 @@ class HarmfulRequests final : public FaultFreeScenario {
     if (machine.member() == nullptr || machine.member()->busy().running().id == 0) return;
     const std::pair process(machine.index(), machine.lives());
     if (!victim_) {
-      if (harm(machine)) victim_ = process;
+      if (!machine.runs_long_script() && harm(machine)) victim_ = process;
     } else if (*victim_ != process) {
       fail(fmt::format("request {} has brought node {} down, and runs again on {}", requests_,
                        victim_->first + 1, machine.name()));
     }
   }
 
-  // Returns false if the cluster would have no time to recover.
+  // Returns true if the request brings the node down. It doesn't if the cluster would have no time
+  // to recover.
   bool harm(Machine& machine) {
     const uint64_t now_us = world().now_us();
     const auto timeouts =
         member::Timeouts::from_ms(machine.node()->runtime().values().request_timeout_ms);
     const bool crashes = rng_.chance(400);
-    const bool fails_over = rng_.chance(500) && machine.member()->map().replication_in_force >= 3;
-    const uint64_t stall_us = crashes ? 0 : kUsPerSecond + (fails_over ? 0 : timeouts.request_us);
+    const bool is_undone = rng_.chance(500) && !crashes && machine.member()->busy().can_fail_over();
+    const uint64_t stall_us = crashes ? 0 : kUsPerSecond + (is_undone ? 0 : timeouts.request_us);
     const uint64_t outage_us = stall_us + rng_.between(kUsPerSecond / 5, kOutageMaxUs);
     if (now_us + outage_us >= context().options.quiet_at_us()) return false;
-    harmed_until_us_ = now_us + outage_us;
+    harmed_until_us_ = now_us + (is_undone ? stall_us : outage_us);
     context().faults.disturbances().add(machine.index(), now_us, harmed_until_us_);
-    machine.keep_down();
-    after(outage_us, [&machine] { machine.let_start(); });
+    if (!is_undone) {
+      machine.keep_down();
+      after(outage_us, [&machine] { machine.let_start(); });
+    }
     if (crashes) {
       QUORIS_REACHED("sim: a request crashes its node");
       machine.crash();
       return true;
     }
     QUORIS_REACHED("sim: a script never ends");
-    machine.run_long_script({.ends_us = harmed_until_us_,
+    machine.run_long_script({.ends_us = now_us + outage_us,
                              .threshold_us = now_us + stall_us / 2,
-                             .failover_us = fails_over ? now_us + stall_us : kNever,
+                             .failover_us = is_undone ? now_us + stall_us : kNever,
                              .request = machine.member()->busy().running()});
-    if (!fails_over) after(stall_us, [&machine] { machine.kill(); });
-    return true;
+    if (!is_undone) after(stall_us, [&machine] { machine.kill(); });
+    return !is_undone;
   }
 
   SimRng rng_ = world().rng_for("harmful requests");
