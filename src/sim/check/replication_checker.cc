@@ -167,7 +167,11 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
   Replica& replica = states_[raw(index)].replicas[number];
   if (!follow_holder(replica, machine)) return;
   const topology::Partition& entry = partition.entry();
-  if (partition.is_open() && entry.epoch != replica.fence) replica.fenced_at = ++step_;
+  if (partition.is_open() && entry.epoch != replica.fence) {
+    replica.fenced_at = ++step_;
+    replica.last_unfenced_request = {machine.member()->boot(),
+                                     replicator_of(machine)->coordinator().last_id()};
+  }
   if (partition.is_open() && std::exchange(replica.fence, entry.epoch) > entry.epoch) {
     complain_of(index,
                 fmt::format("{} has gone back to epoch {}", machine.name(), raw(entry.epoch)));

@@ -10,6 +10,7 @@
 //    one node answers STRONG reads of a partition.
 //  - A command without effect is answered at QUORUM or above only if a majority has received
 //    something since it ran, and knew no later epoch when it ran. At STRONG a lease will do.
+//    The request's sender counts too, if it knew no later epoch when it created the request.
 //  - What an agreement read shows is in the logs of a majority, of the new replicas too.
 //  - A local read shows only what a majority has logged. It shows all that any reply at QUORUM or
 //    above, or any local read, had shown before its barrier, and all that its node's agreement
@@ -89,6 +90,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     data::Position reached;       // the highest that it may ever have acknowledged
     data::Position logged;        // the highest that it is known to have logged
     bool may_be_short = false;    // its disk has lost writes, and it has not been in sync since
+    // The node's process at `fenced_at`, and the last request id that it had given out.
+    std::pair<BootNumber, uint64_t> last_unfenced_request{};
   };
 
   struct KeyWrite {
@@ -196,6 +199,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
                  const data::Answer& answer, uint64_t count) override;
   void on_uncertain(const data::Coordinator& coordinator, const data::OpenRequest& write,
                     uint64_t last_id) override;
+  void note_sender_of_read(uint64_t step);
+  [[nodiscard]] bool is_confirmed_by_sender(const Reply& reply) const;
   void check_result(const data::Origin& origin, const data::Request& request);
   void check_lookup(const data::Origin& origin, const data::Request& request, Requests& requests);
   // `read_id` is the read's place among its coordinator's requests.
@@ -216,6 +221,9 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   // Orders events. Simulated time cannot: a machine's clock runs ahead within a turn.
   uint64_t step_ = 0;
   std::map<NodeNumber, uint64_t> received_at_;  // the step at which bytes last reached it
+  // The sender of the running request, or 0 if it knew a later epoch than the request names.
+  NodeNumber current_sender_{0};
+  std::map<uint64_t, NodeNumber> senders_;  // the same for recent reads, by their step
 };
 
 }  // namespace quoris::sim

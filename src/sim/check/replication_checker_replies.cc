@@ -57,7 +57,8 @@ uint64_t ReplicationChecker::on_read(NodeNumber primary) {
   Machine* const machine = machine_of(world(), primary);
   if (machine == nullptr || has_second_founder()) return 0;
   note_lease(*machine);
-  return ++step_;
+  note_sender_of_read(++step_);
+  return step_;
 }
 
 // A node can vouch for the epoch only if it was asked after `step`, and knew no later one then.
@@ -84,7 +85,7 @@ void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partitio
   if (reply.read == 0 || reply.level < Level::quorum) return;
   if (is_vouched_for(index, entry, entry.primary.node, reply.read)) return;
   const auto has_sent_or_run = [&](NodeNumber node) {
-    return node == reply.confirmer || node == entry.primary.node;
+    return (node == reply.confirmer && is_confirmed_by_sender(reply)) || node == entry.primary.node;
   };
   if (!entry.is_moving() && data::is_majority(entry.replicas, has_sent_or_run)) return;
   if (reply.level == Level::strong && has_lease(entry.primary.node)) return;

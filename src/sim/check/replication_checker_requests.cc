@@ -56,11 +56,28 @@ ReplicationChecker::Requests* ReplicationChecker::requests_of(const data::Coordi
 
 void ReplicationChecker::on_request(const data::Origin& origin, const data::Request& request) {
   const Level level = request.is_read ? request.read : request.write;
-  if (Requests* const requests = requests_of(origin, request.where.partition)) {
-    remember(requests->unanswered, request.id, {request.attempt, level});
-    requests->last_handled = std::max(requests->last_handled, request.id);
-    check_lookup(origin, request, *requests);
+  current_sender_ = origin.node;
+  Requests* const requests = requests_of(origin, request.where.partition);
+  if (requests == nullptr) return;
+  remember(requests->unanswered, request.id, {request.attempt, level});
+  requests->last_handled = std::max(requests->last_handled, request.id);
+  check_lookup(origin, request, *requests);
+  const auto& replicas = states_[raw(request.where.partition)].replicas;
+  const auto sender = replicas.find(origin.node);
+  if (sender != replicas.end() && sender->second.fence > request.where.epoch &&
+      std::pair(origin.boot, request.id) > sender->second.last_unfenced_request) {
+    current_sender_ = NodeNumber{0};
   }
+}
+
+void ReplicationChecker::note_sender_of_read(uint64_t step) {
+  remember(senders_, step, current_sender_);
+}
+
+// A read that is no longer remembered counts as confirmed.
+bool ReplicationChecker::is_confirmed_by_sender(const Reply& reply) const {
+  const auto sender = senders_.find(reply.read);
+  return sender == senders_.end() || sender->second == reply.confirmer;
 }
 
 void ReplicationChecker::on_answer(PartitionIndex index, const topology::Partition& entry,

@@ -32,8 +32,9 @@ bool may_block(std::string_view command) {
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return command.starts_with(prefix); });
 }
 
-// A read at ALL of a tied key is refused.
-bool has_tie(World& world) {
+// Returns true if the reply refuses a read at ALL because the vote on its own key is tied.
+bool meets_tie(World& world, const ReplyEvent& reply) {
+  if (!reply.is_at_all || !reply.error.contains("(value-disputed)")) return false;
   for (size_t i = 0; i < world.nodes(); ++i) {
     const data::Replicator* const replicator = replicator_of(world.machine(i));
     if (replicator != nullptr && replicator->behind().has_tie) return true;
@@ -134,7 +135,7 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
     if (reply.may_wait) return excuse(Excuse::service_long_wait);
   }
   if (hits_.explains(reply)) return excuse(Excuse::service_fault_point);
-  if (reply.is_at_all && has_tie(world())) return excuse(Excuse::damage_tie);
+  if (meets_tie(world(), reply)) return excuse(Excuse::damage_tie);
   complain(fmt::format("{} us: {}: {} at node {} gets '{}' after {} us; calm since {} us", now_us,
                        has_failed ? "an error without a fault" : "starvation", reply.command,
                        reply.node + 1, reply.error.empty() ? "its reply" : reply.error, waited_us,

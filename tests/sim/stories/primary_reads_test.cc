@@ -1,8 +1,11 @@
 // Which open changes a primary's read waits for: docs/internals/reads.md, "Reads at the primary".
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 
 #include "base/units.h"
+#include "sim/check/replication_checker.h"
+#include "sim/cluster_looks.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::primary_reads_test {
@@ -113,6 +116,34 @@ TEST_CASE("primary reads: the request of a replica confirms the epoch", "[sim][s
       kReplica1, "TTL x",
       {.replicas = {{"x", {kPrimaryX, kReplica1, kReplica2, kSequencer, kPrimaryY}}},
        .replication_factor = 5}));
+}
+
+TEST_CASE("primary reads: the checker reports a sender that knew a later epoch", "[sim][stories]") {
+  const bool knew_later = GENERATE(false, true);
+  ScriptedCluster cluster;
+  World& world = cluster.world();
+  data::Request request;
+  request.where = cluster.partition_epoch("x");
+  const PartitionIndex index = request.where.partition;
+  const topology::Partition entry = entry_in(*newest_map(world), index);
+  cluster.set_primary("x", kReplica2);
+  cluster.run(1'000);
+
+  Losses losses(world, {});
+  ReplicationChecker checker(world, losses);
+  Machine& sender = world.machine(kReplica1);
+  static_cast<Observer&>(checker).on_turn(sender);
+  request.id = replicator_of(sender)->coordinator().last_id() + (knew_later ? 1 : 0);
+
+  // The deposed primary answers the request as if nothing had happened.
+  data::Watcher& watcher = *data::Watcher::installed;
+  const NodeNumber number = sender.member()->number();
+  watcher.on_request({.node = number, .boot = sender.member()->boot()}, request);
+  watcher.on_reply(index, entry,
+                   {.read = watcher.on_read(entry.primary.node), .confirmer = number});
+  CAPTURE(checker.complaints());
+  const auto is_about_epoch = [](const std::string& text) { return text.contains("can vouch"); };
+  CHECK(std::ranges::any_of(checker.complaints(), is_about_epoch) == knew_later);
 }
 
 TEST_CASE("primary reads: a replica's SCAN needs no map check of either node", "[sim][stories]") {
