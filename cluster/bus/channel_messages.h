@@ -34,12 +34,12 @@ struct ProtocolVersions {
 };
 
 // What this build speaks. A new field or message raises max; min is the previous release's max.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 14, .max = 14};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 14, .max = 15};
 
-// Returns the first release whose newest protocol version this is. See also topology/features.h.
+// Returns the supported release whose newest protocol version this is (topology/features.h).
 // REQUIRES: kProtocolVersions.min <= version <= kProtocolVersions.max.
 [[nodiscard]] constexpr std::string_view release_of_version(uint16_t version) {
-  constexpr auto kReleases = std::to_array<std::string_view>({"0.6.0"});
+  constexpr auto kReleases = std::to_array<std::string_view>({"0.7.0", "0.8.0"});
   static_assert(kProtocolVersions.min + kReleases.size() - 1 == kProtocolVersions.max);
   return kReleases.at(size_t{version} - kProtocolVersions.min);
 }

@@ -99,6 +99,12 @@ std::string_view expected_identity(const Notice& notice) {
   return text.substr(kExpectedNode.size(), kIdentityDigits);
 }
 
+std::string full_stop_advice() {
+  return fmt::format(
+      "a release before {} needs a full stop: stop all nodes, upgrade all, then start them",
+      release_of_version(kProtocolVersions.min));
+}
+
 Handshake::Handshake(const LocalNode& local, Role role, std::string nonce)
     : local_(local),
       role_(role),
@@ -161,11 +167,7 @@ bool Handshake::agree_on_version(Words words) {
                fmt::format("{} speaks versions {} to {} of the cluster protocol, not {} to {}",
                            local_.facts.name, local_.versions.min, local_.versions.max, theirs.min,
                            theirs.max)};
-    if (theirs.max < local_.versions.min) {
-      notice_.text += fmt::format(
-          "; a release before {} needs a full stop: stop all nodes, upgrade all, then start them",
-          release_of_version(kProtocolVersions.min));
-    }
+    if (theirs.max < local_.versions.min) notice_.text += "; " + full_stop_advice();
     return false;
   }
   if (theirs.max > local_.versions.max) peer_version_ = PeerVersion::newer;

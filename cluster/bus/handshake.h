@@ -49,6 +49,9 @@ inline constexpr std::string_view kNobodysIdentity = "00000000000000000000000000
 // The identity that the refusing node expected. Empty unless the reason is other_identity.
 [[nodiscard]] std::string_view expected_identity(const Notice& notice);
 
+// Tells the operator of a node that is older than the previous release how to upgrade.
+[[nodiscard]] std::string full_stop_advice();
+
 class Handshake {
  public:
   struct Call {

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/planted.h"
 #include "cluster/control/identity/second_process.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
@@ -12,6 +14,16 @@ namespace quoris::control {
 using bus::Notice;
 using bus::Refusal;
 using topology::Member;
+
+std::optional<std::string> refuse_release(std::string_view name, std::string_view release) {
+  using topology::Release;
+  const std::string_view oldest = bus::release_of_version(bus::kProtocolVersions.min);
+  if (Release::parse(release) >= Release::parse(oldest) ||
+      QUORIS_PLANTED("control: a node of any release is admitted")) {
+    return std::nullopt;
+  }
+  return fmt::format("{} has announced release {}; {}", name, release, bus::full_stop_advice());
+}
 
 std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
   const NodeFile& file = context_.self.file;
@@ -31,6 +43,11 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
           .reason = Refusal::other_data,
           .text = fmt::format("{} says that it is node {}, but the cluster map says {}",
                               peer.node.name, raw(peer.node.number), raw(member->number))};
+    }
+    // Releases 0.6.0 and 0.7.0 speak the same protocol version, so only the map tells them apart.
+    if (peer.version < bus::kProtocolVersions.max) {
+      if (std::optional<std::string> why = refuse_release(member->name, member->program))
+        return Notice{.reason = Refusal::other_version, .text = *std::move(why)};
     }
     if (std::optional<Notice> refusal = refuse_copy(map, peer)) return refusal;
     // If this node made the connection, it found the peer at its address in the map or at a seed.

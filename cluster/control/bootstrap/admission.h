@@ -2,11 +2,19 @@
 // and protocol version of a member that may.
 #pragma once
 
+#include <optional>
+#include <string>
+#include <string_view>
+
 #include "cluster/bus/bus.h"
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/timekeeper.h"
 
 namespace quoris::control {
+
+// Returns why this node can't run beside a node of `release`, or nothing if it can.
+[[nodiscard]] std::optional<std::string> refuse_release(std::string_view name,
+                                                        std::string_view release);
 
 class Admission {
  public:

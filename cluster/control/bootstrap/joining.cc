@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/text.h"
+#include "cluster/control/bootstrap/admission.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/node_numbers.h"
@@ -36,6 +37,9 @@ std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& 
   };
   if (context.phase == Phase::joining || !map.is_founded()) {
     return refuse(kNoMemberYet, false);
+  }
+  if (auto why = refuse_release(request.newcomer.name, request.newcomer.program)) {
+    return refuse(*std::move(why), true);
   }
   if (request.replication_factor != 0 && request.replication_factor != map.replication_wanted) {
     return refuse(fmt::format("the cluster's replication factor is {}, not {}",

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 
-#include "cluster/topology/features.h"
 #include "persistence/identity.h"
 
 namespace quoris::control::testing {
@@ -46,7 +45,7 @@ Status TestNode::start() {
        .log = log_,
        .directory = kDirectory,
        .identity = identity_,
-       .program = std::string(topology::kThisRelease),
+       .program = release,
        .on_fatal = [this](const std::string& why) { fatal = why; }},
       world_.options, config);
   if (!opened) return opened.error();

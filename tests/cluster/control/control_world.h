@@ -11,6 +11,7 @@
 #include "cluster/control/control.h"
 #include "cluster/member/data_path.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/features.h"
 #include "sim/env/sim_env.h"
 #include "sim/env/sim_loop.h"
 #include "sim/env/sim_network.h"
@@ -37,6 +38,7 @@ class TestNode final : private LogSink {
   StartConfig config;
   // Of the lives that begin from now on; null: none.
   member::DataPath* data_path = nullptr;
+  std::string release{topology::kThisRelease};  // that those lives announce
 
   [[nodiscard]] Status start();
   void kill();

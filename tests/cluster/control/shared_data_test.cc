@@ -6,6 +6,7 @@
 
 #include "cluster/topology/operator_settings.h"
 #include "tests/cluster/control/shared_world.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control::testing {
 namespace {
@@ -208,6 +209,44 @@ TEST_CASE("shared data: a peer of an unsupported release is refused, and told wh
   shared.world.advance_ms(3'000);
   CHECK_FALSE(shared.world.control(3).is_member());
   CHECK(shared.world.node(3).has_logged("stop all nodes, upgrade all, then start them"));
+}
+
+TEST_CASE("shared data: of the releases with the oldest protocol, only the last joins",
+          "[control]") {
+  const std::string release = GENERATE("0.6.0", "0.7.0");
+  SharedWorld shared(3);
+  shared.world.start_all();
+  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
+  shared.add_node().release = release;
+  start_old(shared, 3, bus::kProtocolVersions.min);
+  shared.world.advance_ms(3'000);
+  CHECK(shared.map().members.size() == (release == "0.7.0" ? 4 : 3));
+  CHECK(shared.world.node(3).has_logged("needs a full stop") == (release == "0.6.0"));
+}
+
+TEST_CASE("shared data: a member of 0.6.0 is refused until it is upgraded", "[control]") {
+  fails_with("control: a node of any release is admitted");
+  SharedWorld shared(3);
+  shared.world.start_all();
+  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
+  TestNode& old = shared.world.node(2);
+  const NodeNumber number = old.control().number();
+  const auto entry = [&] { return *shared.world.control(0).map().find(number); };
+  shared.kill(2);
+  old.release = "0.6.0";
+  shared.restart(2);
+  shared.world.until([&] { return entry().program == "0.6.0"; }, 10'000, "it has announced itself");
+
+  shared.kill(2);
+  start_old(shared, 2, bus::kProtocolVersions.min);
+  shared.world.advance_ms(10'000);
+  CHECK(entry().state == MemberState::down);
+  CHECK(old.has_logged("a release before 0.7.0 needs a full stop"));
+
+  shared.kill(2);
+  old.release = topology::kThisRelease;
+  shared.restart(2);
+  shared.world.until([&] { return entry().state == MemberState::up; }, 10'000, "it is back");
 }
 
 }  // namespace quoris::control::testing
