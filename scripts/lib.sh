@@ -14,7 +14,7 @@ is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
 boost_package=libboost-dev
 if is_debian_12; then boost_package=libboost1.81-dev; fi
 # Debian 12 and 13 and Ubuntu 24.04 have all of these names. Their g++ is too old for Quoris, but
-# supplies libbacktrace and builds the previous release.
+# supplies libbacktrace.
 build_packages=(g++ ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs

@@ -236,7 +236,6 @@ class Rendered(unittest.TestCase):
                        {"backup": {"mode": "continuous"},
                         "monitoring": {"enabled": True, "existingSecret": "prometheus"},
                         "previousNodes": 4, "global": {"storageClass": "other"}}):
-            values["networkPolicy"] = {"enabled": False}  # its default has changed
             before, after = self.objects(values, older), self.objects(values)
             self.assertEqual(self.objects(values, reusing), after)
             for key, part in before.items():

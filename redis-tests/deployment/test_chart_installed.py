@@ -221,7 +221,7 @@ class Installed(unittest.TestCase):
         self.wait_rolled_out()
         self.write_keys()
         applied = self.plane.kubectl("apply", "-f", os.path.join(ROOT, "docs/kubernetes.yaml"))
-        self.assertEqual(re.findall(r"(\w+)\S* created", applied), ["networkpolicy"])
+        self.assertEqual(re.findall(r"(\w+)\S* created", applied), [])
         self.assert_whole()
         self.run_job("quoris-backup")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)

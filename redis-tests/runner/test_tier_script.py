@@ -19,7 +19,7 @@ cmake() { call cmake "$1"; }
 build_preset() { call build "$@"; }
 ctest() {
   echo " 1/10 Test  #1: base:a quick one ........   Passed    9.50 sec"
-  echo " 2/10 Test #10: sim:from 0.6.0 ...   Passed   10.25 sec"
+  echo " 2/10 Test #10: sim:from 0.7.0 ...   Passed   10.25 sec"
   call ctest "$@" && echo "100% tests passed out of 10"
 }
 jobs=2
@@ -116,7 +116,7 @@ class Tiers(unittest.TestCase):
         for stage in ("peers", "build-release", "build-asan", "unit-simulated", "redis"):
             self.assertRegex(self.output, rf"\n{stage}( +\d+){{3}}\n")
         self.assertEqual((self.logs / "durations-asan-simulated.txt").read_text(),
-                         "10.25 sim:from 0.6.0\n9.50 base:a quick one\n")
+                         "10.25 sim:from 0.7.0\n9.50 base:a quick one\n")
 
     def test_full_leaves_nothing_out(self):
         self.assertEqual(self.run_script(".ci/run", "--full")[0], 0)

@@ -7,8 +7,8 @@ import unittest
 from support.cluster import DOWN_S, JOIN_S, LEAVE_S
 from support.harness import ROOT
 
-PREVIOUS_RELEASE = "0.6.0"
-PREVIOUS_COMMIT = "fdd99b31"
+PREVIOUS_RELEASE = "0.7.0"
+PREVIOUS_COMMIT = "7a5ee944"
 PREVIOUS_BINARY = os.path.join(ROOT, f"build/older/quoris-{PREVIOUS_RELEASE}")
 
 

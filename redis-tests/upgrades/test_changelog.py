@@ -6,7 +6,6 @@ namespace. With pytest's -s, each test prints its writes, errors and longest pau
 
 import os
 import pathlib
-import signal
 import ssl
 import subprocess
 import tempfile
@@ -43,7 +42,7 @@ def recommended_settings(place, places):
     """The previous manual's set-up."""
     return {"node-id": f"node{place.number}", "bind": f"{place.address} 127.0.0.1",
             "announce-host": place.address, "cluster-port": 16379, "bootstrap-expect": 3,
-            "seed": " ".join(f"{seed.address}:16379" for seed in places[:3]), "auto-split": "no",
+            "seed": " ".join(f"{seed.address}:16379" for seed in places[:3]),
             "sentinel-port": 26379, "cluster-client-mode": "single", "maxmemory": "256mb",
             "requirepass": PASSWORD, "cluster-secret": SECRET}
 
@@ -150,9 +149,6 @@ class UpgradeTest(unittest.TestCase):
             versions = {member["version"] for member in self.call(address, "NODES", "FULL")}
             self.assertEqual(len(versions), 1)
             self.assertNotIn(PREVIOUS_RELEASE, versions.pop())
-            self.assertEqual(self.call(address, "CONFIG", "GET", "appendfsync"),
-                             {"appendfsync": "always"})
-            self.assertNotIn("not-durable", self.call(address, "INFO", "conditions"))
 
     def check_writes(self, addresses):
         self.wait_for_writes()
@@ -176,7 +172,7 @@ class ByHand(UpgradeTest):
         for host in hosts:
             self.addCleanup(host.stop)
             if self.certificates:
-                self.issue_certificate(host, [host])
+                self.issue_certificate(host, hosts)
                 host.configure({"port": 0, "tls-port": 6379,
                                 "tls-cert-file": self.certificates.path(f"{host.address}.crt"),
                                 "tls-key-file": self.certificates.path(f"{host.address}.key"),
@@ -196,62 +192,38 @@ class ByHand(UpgradeTest):
         self.start_load(lambda: self.addresses)
         self.take_backup(hosts[0].address)
 
-    def restart_in_turn(self, hosts, binary, settings):
+    def upgrade(self, hosts):
         for host in hosts:
-            host.configure(settings)
-            if binary == QUORIS:
-                checked = host.check_config()
-                self.assertEqual(checked.returncode, 0, checked.stderr)
+            checked = host.check_config()
+            self.assertEqual(checked.returncode, 0, checked.stderr)
             self.syncs_of_ended_processes += self.full_syncs([host])
             host.terminate()
-            host.binary = binary
+            host.binary = QUORIS
             host.launch()
             self.wait_settled(host.address)
             self.wait_for_writes()
+        self.check_upgraded([host.address for host in hosts])
 
     def full_syncs(self, hosts):
         return sum(int(self.info(host.address)["sync_full"]) for host in hosts)
 
-    def upgrade(self, hosts, settings):
-        self.restart_in_turn(hosts, QUORIS, settings)
-        self.check_upgraded([host.address for host in hosts])
 
-    def add_secret(self, hosts, binary):
-        for settings in ({"cluster-secret-alternate": SECRET},
-                         {"cluster-secret": SECRET, "cluster-secret-alternate": "none"},
-                         {"cluster-secret-alternate": None}):
-            self.restart_in_turn(hosts, binary, settings)
-
-
-class WithoutSecret(ByHand):
-    def setUp(self):
-        super().setUp()
-        self.hosts = self.site({"cluster-secret": None})
-        self.begin(self.hosts)
-        refused = self.hosts[0].check_config()
-        self.assertEqual(refused.returncode, 1)
-        self.assertIn("cluster-secret", refused.stderr)
-
-    def test_a_secret_is_added_first(self):
-        self.add_secret(self.hosts, self.older)
-        self.upgrade(self.hosts, {})
-        self.check_writes(self.addresses)
-
-    def test_the_cluster_stays_open_and_gets_a_secret_later(self):
-        self.upgrade(self.hosts, {"cluster-secret": "none"})
-        self.add_secret(self.hosts, QUORIS)
-        self.wait_healthy(self.addresses[0])
+class Recommended(ByHand):
+    def test_the_configuration_needs_no_change(self):
+        hosts = self.site({})
+        self.begin(hosts)
+        self.upgrade(hosts)
         self.check_writes(self.addresses)
 
 
 class OnlyTlsPort(ByHand):
     SWITCHES = ("tls-cluster", "tls-http", "tls-sentinel", "tls-replication")
 
-    def check(self, before, after):
+    def check(self, encrypts):
         self.use_tls()
-        hosts = self.site({"http-port": 8008, **dict.fromkeys(self.SWITCHES, before)})
+        hosts = self.site({"http-port": 8008, **dict.fromkeys(self.SWITCHES, encrypts)})
         self.begin(hosts)
-        self.upgrade(hosts, dict.fromkeys(self.SWITCHES, after))
+        self.upgrade(hosts)
         emptied = hosts[-1]
         emptied.terminate()
         os.rename(emptied.settings["data-dir"], os.path.join(emptied.folder, "former"))
@@ -261,17 +233,17 @@ class OnlyTlsPort(ByHand):
         self.check_writes(self.addresses)
 
     def test_the_other_ports_stay_plain(self):
-        self.check(None, "no")
+        self.check("no")
 
     def test_the_other_ports_stay_encrypted(self):
-        self.check("yes", "yes")
+        self.check("yes")
 
 
 class ShardedWithStandby(ByHand):
-    LINK_RULES = "+psync +replconf +ping +failover +info".split()
+    LINK_RULES = "+psync +replconf +ping +failover +info +acl|list".split()
 
     def check(self, settings):
-        settings = {"auto-split": None, "masteruser": "link", "masterauth": SECRET, **settings}
+        settings = {"auto-split": "yes", "masteruser": "link", "masterauth": SECRET, **settings}
         source = self.site({**settings, "cluster-name": "east"}, count=4)
         first = source[0].address
         eventually(lambda: self.info(first)["cluster_split_state"] == "split", "it splits")
@@ -280,19 +252,12 @@ class ShardedWithStandby(ByHand):
         self.call(first, "ACL", "SETUSER", "shop", "on", f">{SECRET}", "~shop:*", "+@read")
         standby = self.site({**settings, "cluster-name": "west", "replicaof": f"{first} 6379"})
         far = standby[0].address
-        self.call(far, "ACL", "SETUSER", "link", "on", f">{SECRET}", *self.LINK_RULES)
         eventually(lambda: self.info(far)["master_link_status"] == "up", "the link is up")
         self.begin(source)
         syncs = self.full_syncs(source)
 
-        for address in first, far:
-            self.call(address, "ACL", "SETUSER", "link", "+acl|list")
-        for site in (source, standby) if self.certificates else ():
-            for host in site:
-                self.issue_certificate(host, site)
-                host.process.send_signal(signal.SIGHUP)
-        self.upgrade(standby, {})
-        self.upgrade(source, {})
+        self.upgrade(standby)
+        self.upgrade(source)
         self.check_writes(self.addresses)
         self.wait_healthy(far)
         with self.connect(far) as client:
@@ -320,8 +285,7 @@ class ByPackage(UpgradeTest):
         self.addCleanup(machine.remove)
         machine.install(self.previous)
         machine.upgrade = machine.download(package())
-        self.append(machine, self.CONFIG, {**recommended_settings(place, places),
-                                           "cluster-secret": None})
+        self.append(machine, self.CONFIG, recommended_settings(place, places))
         machine.boot(place)
         return machine
 
@@ -342,7 +306,7 @@ class ByPackage(UpgradeTest):
         self.previous = previous_package(self.folder)
         places = [self.network.plug_in() for _ in range(3)]
         addresses = [place.address for place in places]
-        machines = first, *others = [self.machine(place, places) for place in places]
+        machines = first, *_ = [self.machine(place, places) for place in places]
         self.enterContext(self.clients_place.entered())
         for address in addresses:
             self.wait_settled(address)
@@ -352,16 +316,8 @@ class ByPackage(UpgradeTest):
         first.run("systemctl", "enable", "--now", "quoris-backup@main")
         self.start_load(lambda: addresses)
 
-        # An operator who has overlooked the missing secret keeps the old process.
-        old_pid = self.unit(first, "MainPID")
-        self.assertRegex(self.install(first), "(?s)cluster-secret.*would not start")
-        self.assertEqual(self.unit(first, "MainPID"), old_pid)
         for machine, address in zip(machines, addresses):
-            self.append(machine, self.CONFIG, {"cluster-secret": "none"})
-            if machine in others:
-                self.assertNotIn("warning", self.install(machine))
-            else:
-                machine.run("systemctl", "restart", "quoris")
+            self.assertNotIn("warning", self.install(machine))
             eventually(lambda: self.unit(machine, "StatusText") == "ready", "it is ready")
             self.wait_settled(address)
             self.assertEqual(self.unit(machine, "NRestarts"), "0")
@@ -414,7 +370,3 @@ class ByChart(UpgradeTest):
         eventually(lambda: self.tool("verify", self.kubelet.volume("quoris-backups") / "current",
                                      f"{self.addresses()[0]}:6379").returncode == 0,
                    "the backup is current")
-        self.assertEqual(self.plane.kubectl("get", "networkpolicies", "-o=name"), "")
-        self.helm("upgrade", "quoris", CHART, "--reuse-values",
-                  "--set=networkPolicy.enabled=clusterPort")
-        self.assertIn("quoris", self.plane.kubectl("get", "networkpolicies", "-o=name"))

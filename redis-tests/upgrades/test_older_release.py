@@ -1,6 +1,6 @@
 """Rolling upgrades, downgrades and mixed clusters, with the previous release.
 
-    scripts/older-release 0.6.0 && redis-tests/run test_older_release.py
+    scripts/older-release 0.7.0 && redis-tests/run test_older_release.py
 """
 
 import hashlib
@@ -23,7 +23,7 @@ from support.releases import older_release, roll_back, start_release
 
 KEYS = 240
 DATABASES = (0, 9)
-REFUSAL = "written by a later version (format 14; this version supports 13)"
+REFUSAL = "written by a later version (format 15; this version supports 14)"
 
 
 def setUpModule():
@@ -442,31 +442,12 @@ class Unsplit(AnyLayout, MovingTest, Ends):
         node.begin()
         self.wait_in_service(cluster, node)
 
-    def test_check_config_stops_an_upgrade_that_would_delete_a_user(self):
-        cluster = self.cluster(0, "--user", "kept on >a", "--user", "former on >a")
-        [node] = start_release(cluster, self.older, 1).nodes
-
-        def check():
-            return subprocess.run([QUORIS, "check-config", "--data-dir", node.data, "--user",
-                                   "kept on >a"], capture_output=True, env=node.environment)
-
-        self.assertEqual(node.terminate(), 0)
-        node.arguments = ["--user", "kept on >a"]
-        node.begin()
-        self.wait_in_service(cluster, node)
-        refused = check()
-        self.assertEqual(refused.returncode, 1)
-        self.assertIn(b"and so delete former.", refused.stderr)
-        self.restart_as(cluster, node, QUORIS)
-        cluster.wait(lambda: node.ask("ACL", "USERS") == ["default", "kept"], "it is gone", JOIN_S)
-        self.assertEqual(check().returncode, 0)
-
     def test_a_setting_reaches_the_other_release(self):
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes
         self.restart_as(cluster, newer, QUORIS)
-        for node, name, value in ((older, "moves-per-second", "7"), (newer, "rebalance-rate", "9")):
-            node.call("CONFIG", "SET", name, value)
+        for node, value in ((older, "7"), (newer, "9")):
+            node.call("CONFIG", "SET", "rebalance-rate", value)
             cluster.wait(lambda: values_of(cluster.nodes, "rebalance-rate") == [value] * 3,
                          "all have the value", KNOWN_S)
 

@@ -16,7 +16,7 @@ from support.datasets.stored_data import (BESIDE, CONFIGURED_USER, USERS_FILE, f
                                           state_of_member, unpack, value_format)
 from support.datasets.stream_data import ADDS, IDS
 from support.following import RawFollower
-from support.harness import QUORIS, start_quoris, wait_until
+from support.harness import QUORIS, clean_environment, start_quoris, wait_until
 
 
 class StoredData(ClusterTest):
@@ -211,6 +211,19 @@ class StoredData(ClusterTest):
 
     def test_a_stopped_cluster_of_release_0_6_0(self):
         self.check_release(*self.members("release-0.6.0"))
+
+    def test_a_stopped_cluster_of_release_0_7_0(self):
+        self.check_release(*self.members("release-0.7.0"))
+
+    def test_check_config_stops_only_the_upgrade_that_begins_to_apply_edited_users(self):
+        for release, status in ("0.6.0", 1), ("0.7.0", 0):
+            folder, wanted = self.unpacked(f"release-{release}")
+            done = subprocess.run(
+                [QUORIS, "check-config", "--data-dir", os.path.join(folder, min(wanted)),
+                 "--user", "reader on >other"],
+                capture_output=True, text=True, env=clean_environment(), check=False)
+            self.assertEqual(done.returncode, status, done.stderr)
+            self.assertIn("change reader", done.stdout + done.stderr)
 
     def test_a_member_of_release_0_5_0_stays_down_at_first(self):
         self.check_late_member("release-0.5.0")

@@ -15,17 +15,17 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {WireFamily::notification, 20, 27}, {WireFamily::notification, 36, 36},
     {WireFamily::notification, 40, 43}, {WireFamily::notification, 46, 46},
     {WireFamily::notification, 48, 48}, {WireFamily::notification, 51, 51},
-    {WireFamily::notification, 55, 56}, {WireFamily::notification, 64, 65},
+    {WireFamily::notification, 55, 57}, {WireFamily::notification, 64, 67},
     {WireFamily::notification, 80, 80}, {WireFamily::notification, 90, 90},
-    {WireFamily::notification, 95, 96}, {WireFamily::item, 0, 50},
+    {WireFamily::notification, 95, 96}, {WireFamily::item, 0, 54},
     {WireFamily::batch_step, 0, 6},     {WireFamily::request, 1, 12},
-    {WireFamily::request, 16, 18},      {WireFamily::request, 20, 28},
+    {WireFamily::request, 16, 18},      {WireFamily::request, 20, 30},
     {WireFamily::request_flag, 1, 1},   {WireFamily::map_change, 0, 22},
-    {WireFamily::mutation, 1, 20},      {WireFamily::data_format, 1, 7},
-    {WireFamily::data_format, 9, 13},
+    {WireFamily::mutation, 1, 21},      {WireFamily::data_format, 1, 7},
+    {WireFamily::data_format, 9, 14},
 });
 
-constexpr Release kPreviousRelease{.name = "0.6.0", .bus_version = 14, .known = kWireRanges};
+constexpr Release kPreviousRelease{.name = "0.7.0", .bus_version = 14, .known = kWireRanges};
 
 }  // namespace
 

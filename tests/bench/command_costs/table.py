@@ -7,7 +7,7 @@ import re
 FOLDER = pathlib.Path(__file__).parent
 GROWTH = 10  # the large size over the usual one
 TAGS = {"linear", "creates", "all-nodes"}
-PREVIOUS_RELEASE = "0.6.0"
+PREVIOUS_RELEASE = "0.7.0"
 # Ends the reason for rows whose slowdown is accepted. It lapses with the next release.
 SLOWER = f"#slower-than-{PREVIOUS_RELEASE}"
 CEILING_COLUMNS = [(shape, limit) for shape in ("node", "cluster")
