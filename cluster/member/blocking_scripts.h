@@ -1,7 +1,7 @@
 // BlockingScripts: tells the other members which script blocks this node, and finds out whether
 // it may be ended because its caller has left.
 //
-// Only an explicit answer counts. So a frozen or older member, or a lost message, never ends a
+// Only an explicit answer counts. So a frozen member, or a lost message, never ends a
 // script whose caller waits. docs/internals/load.md, "Busy nodes".
 #pragma once
 

@@ -1,7 +1,7 @@
 // How a NodeLoad travels as a membership::Load, which is nested in messages and so can't grow.
 //
-// `maxmemory` carries the data limit. The upper half of `ops_per_s`, which is 0 before release
-// 0.6.0, carries the ceiling in MiB and two flags. Pure.
+// `maxmemory` carries the data limit. The upper half of `ops_per_s` carries the ceiling in MiB
+// and two flags. Pure.
 #pragma once
 
 #include <algorithm>

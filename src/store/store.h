@@ -116,15 +116,10 @@ class Store {
     needed_ |= 1U << raw(format);
   }
 
-  // Sets the check that a database may log a kind of rename mutation.
-  // Without one, writers emit none.
-  void set_rename_gate(std::function<bool(DbIndex, MutationKind)> gate) {
-    rename_gate_ = std::move(gate);
-  }
+  // Sets the check that a database may log rename mutations. Without one, writers emit none.
+  void set_rename_gate(std::function<bool(DbIndex)> gate) { rename_gate_ = std::move(gate); }
 
-  [[nodiscard]] bool allows_rename(DbIndex db, MutationKind kind) const {
-    return rename_gate_ && rename_gate_(db, kind);
-  }
+  [[nodiscard]] bool allows_rename(DbIndex db) const { return rename_gate_ && rename_gate_(db); }
 
   // Sets the check that two databases of a partition, which hold `bytes` together, may be swapped
   // by a record. Without one, writers rewrite the keys.
@@ -236,7 +231,7 @@ class Store {
   UndoLog* undo_log_ = nullptr;
   KeyObserver* observer_ = nullptr;
   ChangeObserver* change_observer_ = nullptr;
-  std::function<bool(DbIndex, MutationKind)> rename_gate_;
+  std::function<bool(DbIndex)> rename_gate_;
   std::function<bool(DbIndex, size_t)> swap_gate_;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;

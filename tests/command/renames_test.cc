@@ -46,7 +46,7 @@ Store empty_store() { return {Bench::kDatabases, HashSecret{3}, NodeNumber{2}}; 
 
 struct Primary final : store::BatchListener {
   explicit Primary(uint64_t seed) : draw(seed), bench(&outbox, seed) {
-    bench.store.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
+    bench.store.set_rename_gate([](DbIndex) { return true; });
     bench.store.limits().hash_max_packed_fields = bench.store.limits().zset_max_packed_members = 2;
     outbox.add_listener(*this);
   }

@@ -282,7 +282,7 @@ TEST_CASE("rendering: each partition has its own unit, and hidden keyspaces have
 
 TEST_CASE("rendering: large values come in bounded commands", "[command]") {
   Pair pair;
-  pair.source.store.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
+  pair.source.store.set_rename_gate([](DbIndex) { return true; });
   Words elements;
   for (int i = 0; i < 3'000; ++i) {
     elements.push_back(std::to_string(i));

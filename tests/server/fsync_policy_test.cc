@@ -148,19 +148,6 @@ TEST_CASE("fsync policy: every member shows the notice until all run `always`") 
   CHECK(members.run_until(shows));
   REQUIRE(members.ask(2, {"CLUSTER", "CONFIG", "LOCAL", "appendfsync", "always"}) == kOk);
   REQUIRE(members.run_until([&] { return !shows(); }));
-
-  // A member of the previous release defaults to `everysec`, and reports nothing.
-  member::Member& first = members.world.node(0).member();
-  const NodeNumber third = members.world.node(2).member().number();
-  members.kill(2);
-  REQUIRE(members.run_until(
-      [&] { return first.map().find(third)->state == topology::MemberState::down; }, 30'000));
-  const BootNumber boot{raw(first.map().find(third)->boot) + 1};
-  first.propose(topology::AnnounceBoot{.number = third, .boot = boot, .program = "0.6.0"},
-                [](const auto& /*result*/) {});
-  CHECK(members.run_until(shows));
-  static_cast<void>(members.ask(0, {"CLUSTER", "CONFIG", "SET", "appendfsync", "always"}));
-  CHECK(members.run_until([&] { return !shows(); }));
 }
 
 }  // namespace quoris::server::fsync_policy_test

@@ -17,7 +17,7 @@ TEST_CASE("backup: each renamed key is in exactly one share", "[restore]") {
   REQUIRE(persistence::DataDirectory::open(bench.disk(), bench.rng, kDirectory));
   bench.start();
   store::Store source(1, HashSecret{1}, NodeNumber{0});
-  source.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
+  source.set_rename_gate([](DbIndex) { return true; });
   store::Outbox outbox;
   store::KeyspaceStats stats;
   store::Writer writer(source, kDb, stats, bench.rng, kNowMs, {.sink = &outbox});

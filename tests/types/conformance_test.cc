@@ -303,7 +303,7 @@ TEST_CASE("conformance: RESTORE rebuilds a dumped value, and refuses a truncated
 
 TEST_CASE("conformance: COPY gives an independent value, and RENAME moves one", "[types]") {
   const auto test = [](Subject& subject) {
-    subject.node.store.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
+    subject.node.store.set_rename_gate([](DbIndex) { return true; });
     age(subject);
     const size_t view = subject.view();
     REQUIRE(subject.node.run({"COPY", kKey, "copy"}) == ":1");

@@ -41,7 +41,7 @@ struct PastEpoch {
 
 // A replica's metadata. It is written to the log, in order with the data.
 struct ReplicaState {
-  // So many past epochs are always kept. Release 0.6.0 accepts no more.
+  // So many past epochs are always kept.
   static constexpr size_t kRecentEpochs = 16;
   // Older ones are kept while a replica is away, which compares its commit position with them when
   // it returns. At this limit the middle one goes, because that replica needs one of the oldest.

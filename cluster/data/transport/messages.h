@@ -134,7 +134,7 @@ struct ChangesDropped {
 struct PositionReport {
   // This bit of `request` says that the replica has a result table.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
-  // See Replica::is_unconfirmed() and awaits_peers(). A primary of release 0.6.0 only echoes these.
+  // See Replica::is_unconfirmed() and awaits_peers().
   static constexpr uint64_t kIsUnconfirmed = uint64_t{1} << 58;
   static constexpr uint64_t kAwaitsPeers = uint64_t{1} << 57;
   // A Fetch may have these bits too.

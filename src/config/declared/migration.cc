@@ -135,7 +135,7 @@ std::optional<std::string_view> implied_value(std::string_view key) {
   return old == std::end(kOldDefaults) ? std::nullopt : std::optional(old->value);
 }
 
-// A member of 0.6.0 changes the two settings without removing the mark.
+// A stored map may have the mark beside values that a member of 0.6.0 has set.
 bool is_healing_unconfirmed(const ClusterMap& map) {
   return (map.has(kHealingUnconfirmedSetting) || lacks_healing_settings(map)) &&
          map.get(kHealAfterSetting).value_or(0) == 0 &&

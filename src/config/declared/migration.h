@@ -1,9 +1,9 @@
 // Migration: completes the map of a cluster that was created before release 0.6.0.
 //
 // Such a map lacks some keys, and each absence stands for an old default or a missing record. The
-// leader writes them once, before it adopts any declaration. No change alters a value in force, and
-// 0.6.0 reads the written values with the same meaning. Each change is refused if its key has been
-// written since, so any leader can continue an interrupted migration. Pure.
+// leader writes them once, before it adopts any declaration. No change alters a value in force.
+// Each change is refused if its key has been written since, so any leader can continue an
+// interrupted migration. Pure.
 #pragma once
 
 #include <optional>

@@ -67,7 +67,7 @@ void connect_store(store::Store& store, Runtime& runtime) {
   store.breath() = Breath(&runtime.edge());
   store.set_swap_gate(
       [&runtime](DbIndex db, size_t bytes) { return allows_swap_record(runtime, db, bytes); });
-  store.set_rename_gate([&runtime](DbIndex db, store::MutationKind /*kind*/) {
+  store.set_rename_gate([&runtime](DbIndex db) {
     if (runtime.cluster() == nullptr) return true;
     // The sequencer's workspace is excluded, because its keys belong to different partitions.
     return runtime.replication() != nullptr && runtime.layout().holds_keys(db);

@@ -45,7 +45,7 @@ ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
 
 // The tiny limit makes the simulator take the path of a standby's full copy in every export.
 bool may_lock_partitions() {
-  return QUORIS_LIMIT("export: it begins as in a mixed cluster", true, false) &&
+  return QUORIS_LIMIT("export: it begins as on a standby", true, false) &&
          !QUORIS_PLANTED("transactions: an export takes no locks");
 }
 

@@ -50,10 +50,10 @@ void put_copy(Store& store, const HashedKey& key, Entry* present, const Entry& s
 
 }  // namespace
 
-bool emits_rename(const Store& store, const Entry& entry, DbIndex from, MutationKind kind) {
+bool emits_rename(const Store& store, const Entry& entry, DbIndex from) {
   const size_t bytes_min =
       QUORIS_LIMIT("store: small values use rename mutations", kRenamedBytesMin, size_t{0});
-  return entry.memory() >= bytes_min && store.allows_rename(from, kind);
+  return entry.memory() >= bytes_min && store.allows_rename(from);
 }
 
 bool has_rename(std::span<const Mutation> batch) {

@@ -23,9 +23,8 @@ namespace quoris::store {
   return kind == MutationKind::move_key ? DataFormat::key_moves : DataFormat::renames;
 }
 
-// Returns true if RENAME, MOVE or COPY of this entry is to emit `kind` instead of the value.
-[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from,
-                                MutationKind kind = MutationKind::rename);
+// Returns true if RENAME, MOVE or COPY of this entry is to log the operation instead of the value.
+[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from);
 
 [[nodiscard]] bool has_rename(std::span<const Mutation> batch);
 

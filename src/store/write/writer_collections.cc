@@ -388,7 +388,7 @@ void Writer::copy(const Entry& from, const HashedKey& to) {
 }
 
 void Writer::copy_key(const Entry& from, DbIndex from_db, const HashedKey& to) {
-  if (sink_ == nullptr || !emits_rename(store_, from, from_db, MutationKind::copy_key)) {
+  if (sink_ == nullptr || !emits_rename(store_, from, from_db)) {
     return copy(from, to);
   }
   MutationSink* const sink = std::exchange(sink_, nullptr);

@@ -283,7 +283,7 @@ class BackupFollower {
     const bool awaits_upload = env_.uploads != nullptr && uploads_.current_ms == 0;
     const int64_t current_ms = awaits_upload ? catalog_.bases.front().time_ms : uploads_.current_ms;
     const int64_t lag_s = std::max<int64_t>(env_.edge.wall_ms() - current_ms, 0) / kMsPerSecond;
-    // The source raises the alerts. Redis and older releases ignore the words after the offset.
+    // The source raises the alerts. Redis ignores the words after the offset.
     stream_->send({"REPLCONF", "ACK", std::to_string(journal_->end()), "backup-held",
                    report_held_states() ? "1" : "0", awaits_upload ? "remote-wait" : "remote-lag",
                    env_.uploads != nullptr ? std::to_string(lag_s) : "none"});
@@ -368,9 +368,6 @@ class BackupFollower {
                             std::max(pruner_.size_limit() / 4, pruner_.newest_base_bytes());
     if (!is_due || now_us < retry_base_at_us_) return;
     const Status added = add_base(address);
-    // A node of an older release sends no users, so those of the base are the newest.
-    if (added && !frames_ && users_.users_before(catalog_.bases.back().history, UINT64_MAX))
-      record_users({.lines = manifest_.users});
     save_members();
     base_pause_us_ = added ? 0 : std::clamp(2 * base_pause_us_, kCopyPauseMaxUs, kBasePauseMaxUs);
     retry_base_at_us_ = env_.edge.monotonic_us() + base_pause_us_;

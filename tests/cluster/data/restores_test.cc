@@ -5,7 +5,6 @@
 
 #include "cluster/data/replica/replica_state_scanner.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "tests/cluster/data/bench.h"
 #include "tests/cluster/data/story.h"
 
@@ -116,14 +115,8 @@ TEST_CASE("restores: a mark is checked after any number of epochs", "[data]") {
   CHECK(lacks_committed(source, state_at(Epoch{1}, 7), mark) == (end < 5));
 }
 
-TEST_CASE("restores: a member of 0.6.0 is sent only the recent epochs", "[data]") {
-  const bool is_old = GENERATE(false, true);
+TEST_CASE("restores: a resync ends with more than the recent epochs", "[data]") {
   Bench bench;
-  bench.edit_map = [is_old](topology::ClusterMap& map) {
-    for (topology::Member& member : map.members) {
-      member.program = is_old && member.number == kSecond ? "0.6.0" : topology::kThisRelease;
-    }
-  };
   ReplicaState state = state_at(Epoch{1}, 0);
   for (uint64_t epoch = 2; epoch < 40; ++epoch) state.enter(Epoch{epoch});
   bench.replicator->restore({state}, false, false);
@@ -131,7 +124,7 @@ TEST_CASE("restores: a member of 0.6.0 is sent only the recent epochs", "[data]"
   bench.open();
   for (const NodeNumber node : {kSecond, kThird}) bench.report_position(node, state.abridged());
   const size_t sent = bench.heard<InSync>(kSecond).at(0).state.past.size();
-  CHECK(sent == (is_old ? ReplicaState::kRecentEpochs : state.past.size() + 1));
+  CHECK(sent == state.past.size() + 1);
 }
 
 }  // namespace

@@ -548,14 +548,6 @@ TEST_CASE("declared: an upgrade applies no ignored declaration", "[server]") {
   CHECK(cluster.value("repair-interval") == "11");
 }
 
-TEST_CASE("declared: a mixed cluster stores the default of auto-split", "[server]") {
-  DeclaringCluster cluster;
-  CHECK_FALSE(cluster.map.has(topology::kAutoSplitSetting));
-  cluster.map.find(NodeNumber{3})->program = "0.6.0";
-  cluster.lead();
-  CHECK(cluster.map.get(topology::kAutoSplitSetting) == "no");
-}
-
 TEST_CASE("declared: a member that stays down after a full stop blocks no change", "[server]") {
   DeclaringCluster cluster({}, Origin::older_release);
   cluster.map.find(NodeNumber{3})->program = "0.4.0";

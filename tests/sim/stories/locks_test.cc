@@ -232,8 +232,7 @@ bool has_key(const std::string& file, char key) {
 }
 
 bool exports_y_around(void (*write)(Connection&)) {
-  return has_key(export_around({.tiny_limit = "export: it begins as in a mixed cluster"}, write),
-                 'y');
+  return has_key(export_around({.tiny_limit = "export: it begins as on a standby"}, write), 'y');
 }
 
 TEST_CASE("locks: an export has no write without an earlier one", "[sim][stories]") {

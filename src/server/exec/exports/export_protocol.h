@@ -41,7 +41,7 @@ struct ExportRequest {
   uint32_t attempt = 0;  // a `begin` with a higher one replaces the export's snapshots
   DbIndex database{0};
   // Counts the pages of this database in this partition, from 0. In a `begin` it is an
-  // rdb::Dialect, which 0.6.0 ignores.
+  // rdb::Dialect.
   uint64_t page = 0;
 
   static constexpr FieldList<&ExportRequest::action, &ExportRequest::id, &ExportRequest::attempt,
