@@ -398,6 +398,7 @@ class Network(Failures):
         self.new_leader_of(cluster, old, lambda: network.cut(old.place), heal)
 
     def test_links_do_not_wait_for_tcp_after_a_long_cut(self):
+        self.SHAPE = SHARDED  # so that all five vote
         cluster = self.networked_cluster(5)
         running, restarted = cluster.others(cluster.wait_leader())[:2]
         restarted.kill()
@@ -410,6 +411,7 @@ class Network(Failures):
         cluster.wait_agreed(5, HEALED_S)
 
     def test_a_minority_of_five_is_cut_off_with_the_leader(self):
+        self.SHAPE = SHARDED  # so that all five vote
         cluster = self.networked_cluster(5)
         old = cluster.wait_leader()
         term, other = old.led_term(), cluster.others(old)[0]

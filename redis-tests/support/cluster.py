@@ -48,11 +48,13 @@ FOUNDER_WAIT_S = 2.5
 FORM_S = FOUNDER_WAIT_S + START_S + JOIN_S
 
 
-def voters_for(members):
+def voters_for(members, cluster_info):
     """How many vote in a cluster of so many that are well: an odd number, two of two."""
     if members <= 2:
         return members
     most = min(members, VOTERS_MAX)
+    if cluster_info.get("cluster_partitions") == "1":
+        most = min(most, max(3, int(cluster_info["cluster_replication_wanted"])))
     return most - (most % 2 == 0)
 
 
@@ -319,7 +321,9 @@ class Cluster:
         """The leader once all of these have the same map of so many members, all of them ALIVE."""
         nodes = self.up if among is None else among
         leader = self.leader(nodes)
-        if leader is None or not self.has_voters(voters_for(members), nodes):
+        if leader is None:
+            return None
+        if not self.has_voters(voters_for(members, leader.info("cluster")), nodes):
             return None
         for node in nodes:
             states = node.states()

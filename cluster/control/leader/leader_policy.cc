@@ -78,6 +78,7 @@ class Decider {
     fitness.reserve(map_.members.size());
     for (const Member& member : map_.members) fitness.push_back(fitness_to_vote(member));
     orders_.configuration = next_voter_change(map_, configuration_, fitness, self_);
+    if (is_leader_misplaced(map_, configuration_, fitness, self_)) orders_.hand_over = true;
   }
 
   void look_at_healing(Healer& healer) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "base/planted.h"
 #include "cluster/topology/closed_members.h"
@@ -25,9 +26,13 @@ struct VoterTarget {
 VoterTarget voter_target(const topology::ClusterMap& map, const std::vector<Location>& locations) {
   const auto staying = static_cast<size_t>(std::ranges::count_if(
       map.members, [&map](const auto& member) { return is_placed(map, member); }));
-  const size_t most = std::max<size_t>(1, voters_wanted(staying));
+  size_t most = std::max<size_t>(1, voters_wanted(staying));
   // The voters have to tolerate as many node failures as the replicas do.
   const size_t fewest = std::max<size_t>(3, std::min(most, voters_wanted(map.replication_wanted)));
+  // Further voters would be spares, whose loss could then stop the cluster.
+  if (map.partitions.size() == 1 && !QUORIS_PLANTED("control: spares add to the voters")) {
+    most = std::min(most, fewest);
+  }
   for (const auto domain : {&Location::rack, &Location::host}) {
     std::vector<size_t> sizes(locations.size());
     for (size_t i = 0; i < locations.size(); ++i) {
@@ -48,6 +53,13 @@ bool gives_up_vote(const topology::ClusterMap& map, const topology::Member& memb
   return member.departs || is_excluded(map, member.number);
 }
 
+bool is_spare_member(const topology::ClusterMap& map, NodeNumber node) {
+  if (map.partitions.size() != 1 || QUORIS_PLANTED("control: a spare keeps its vote")) return false;
+  const topology::Partition& partition = map.partitions.front();
+  return !topology::contains(partition.replicas, node) &&
+         !topology::contains(partition.future, node);
+}
+
 class VoterChooser {
  public:
   VoterChooser(const topology::ClusterMap& map, const raft::Configuration& configuration,
@@ -59,7 +71,8 @@ class VoterChooser {
       const Node node{.member = &map.members[i],
                       .location = locations[i],
                       .fitness = fitness[i],
-                      .departs = gives_up_vote(map, map.members[i])};
+                      .departs = gives_up_vote(map, map.members[i]),
+                      .is_spare = is_spare_member(map, map.members[i].number)};
       if (configuration.is_voter(node.member->number)) {
         voters_.push_back(node);
       } else if (node.fitness.is_promotable && !node.departs) {
@@ -95,12 +108,20 @@ class VoterChooser {
     return is_replaced || is_odd_better ? demote(outgoing) : std::nullopt;
   }
 
+  [[nodiscard]] bool is_leader_misplaced() const {
+    const auto leader = std::ranges::find(voters_, &leader_, &Node::member);
+    return leader != voters_.end() && leader->is_spare && voters_.size() == target_.count &&
+           has_replacement(*leader) && !best_learner(&*leader)->is_spare &&
+           can_do_without(*leader) && !next_change();
+  }
+
  private:
   struct Node {
     const topology::Member* member = nullptr;
     Location location;
     VoterFitness fitness;
     bool departs = false;
+    bool is_spare = false;
 
     [[nodiscard]] bool is_down() const { return member->state == topology::MemberState::down; }
   };
@@ -125,7 +146,8 @@ class VoterChooser {
 
   [[nodiscard]] const Node* best_learner(const Node* outgoing) const {
     const auto best = std::ranges::min_element(learners_, {}, [&](const Node& learner) {
-      return std::pair(is_domain_full(learner, outgoing), crowding(learner, outgoing));
+      return std::tuple(is_domain_full(learner, outgoing), learner.is_spare,
+                        crowding(learner, outgoing));
     });
     return best == learners_.end() ? nullptr : &*best;
   }
@@ -156,15 +178,19 @@ class VoterChooser {
                       });
   }
 
-  // A voter whose replacement by a learner would improve the spread.
+  // A voter whose replacement by a learner would save a spare's vote, or improve the spread.
   [[nodiscard]] const Node* misplaced_voter() const {
     if (QUORIS_PLANTED("control: voters stay in their racks")) return nullptr;
     const auto gain = [this](const Node& voter) {
-      return crowding(voter, &voter) - crowding(*best_learner(&voter), &voter);
+      const Node& learner = *best_learner(&voter);
+      const int spares = static_cast<int>(voter.is_spare) - static_cast<int>(learner.is_spare);
+      // A spare takes the vote of a replica's node only to end the majority of a rack or host.
+      return std::pair(is_domain_full(voter, &voter) ? std::max(spares, 0) : spares,
+                       crowding(voter, &voter) - crowding(learner, &voter));
     };
     return pick_voter(
         [&](const Node& voter) {
-          return has_replacement(voter) && gain(voter) > 0 && can_do_without(voter);
+          return has_replacement(voter) && gain(voter) > std::pair(0, 0) && can_do_without(voter);
         },
         gain);
   }
@@ -173,7 +199,7 @@ class VoterChooser {
     return pick_voter([](const Node& /*voter*/) { return true; },
                       [this](const Node& voter) {
                         return std::tuple(is_domain_full(voter, &voter), voter.fitness.is_long_away,
-                                          voter.is_down(), crowding(voter, &voter),
+                                          voter.is_down(), voter.is_spare, crowding(voter, &voter),
                                           voter.member->number);
                       });
   }
@@ -214,6 +240,12 @@ std::optional<raft::Change> next_voter_change(const topology::ClusterMap& map,
                                               const std::vector<VoterFitness>& fitness,
                                               NodeNumber leader) {
   return VoterChooser(map, configuration, fitness, leader).next_change();
+}
+
+bool is_leader_misplaced(const topology::ClusterMap& map, const raft::Configuration& configuration,
+                         const std::vector<VoterFitness>& fitness, NodeNumber leader) {
+  return is_spare_member(map, leader) &&
+         VoterChooser(map, configuration, fitness, leader).is_leader_misplaced();
 }
 
 }  // namespace quoris::control

@@ -3,6 +3,8 @@
 //  - The voters are spread evenly over racks, and over the hosts of each rack.
 //  - If the members allow it, no rack holds a majority of the voters; failing that, no host does.
 //    The cluster uses fewer voters if that is what it takes.
+//  - A cluster of one partition has the fewest voters that its replication factor allows. Within
+//    the rules above, the nodes with a replica vote before the spares.
 //  - A voter that has been away for long is replaced, unless its replacement would give a rack or
 //    host the majority.
 //  - A voter is demoted only if a majority of the remaining voters is responsive.
@@ -28,7 +30,7 @@ struct VoterFitness {
 // The most voters for so many members: both of two, else an odd number up to seven.
 [[nodiscard]] size_t voters_wanted(size_t members);
 
-// The number of voters for the members of this map, given their racks and hosts.
+// The number of voters for this map, given its racks, hosts and partitions.
 [[nodiscard]] size_t voters_wanted(const topology::ClusterMap& map);
 
 // `fitness` has one entry per member, in map order.
@@ -36,5 +38,11 @@ struct VoterFitness {
 [[nodiscard]] std::optional<raft::Change> next_voter_change(
     const topology::ClusterMap& map, const raft::Configuration& configuration,
     const std::vector<VoterFitness>& fitness, NodeNumber leader);
+
+// Returns true if the leader is a spare whose vote should go to a node with a replica. A leader
+// cannot demote itself, so it has to transfer its role. Same requirements.
+[[nodiscard]] bool is_leader_misplaced(const topology::ClusterMap& map,
+                                       const raft::Configuration& configuration,
+                                       const std::vector<VoterFitness>& fitness, NodeNumber leader);
 
 }  // namespace quoris::control

@@ -162,10 +162,7 @@ TEST_CASE("healer: each newcomer replaces one member, even with heal-after 0", "
   cluster.run(70);
   CHECK(cluster.vacated(3));
   CHECK_FALSE(cluster.vacated(5));
-  CHECK(cluster.waits(6));  // for the dead voter
-  cluster.start(5);
-  cluster.run(2);
-  CHECK_FALSE(cluster.waits(6));
+  CHECK_FALSE(cluster.waits(6));  // a dead spare has no vote, so nobody waits for it
 }
 
 TEST_CASE("healer: a replaced member's return causes no split, but growth does", "[control]") {

@@ -11,7 +11,7 @@ namespace quoris::control::testing::number_fence_test {
 struct WithoutFounder : ControlWorld {
   WithoutFounder() : ControlWorld(5) {
     options.free_numbers_min = topology::kNodeNumberMax;
-    node(0).config.partitions = 1;
+    node(0).config.partitions = 2;
     start_all();
     until([this] { return is_settled() && voters() == 5; }, 5'000, "settled");
     node(0).kill();

@@ -17,7 +17,7 @@ struct ForgottenSeeds {
       StartConfig& config = world.node(i).config;
       config.seeds = seeds;
       config.bootstraps_with_seeds = true;
-      config.partitions = 1;
+      config.partitions = 2;
     }
     world.start_all();
     world.until([this] { return world.is_settled() && world.voters() == 5; }, 15'000, "settled");

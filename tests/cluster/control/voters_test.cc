@@ -60,6 +60,19 @@ struct Electorate {
     return found;
   }
 
+  void place_replicas(std::initializer_list<uint16_t> numbers) {
+    map.partitions.front().replicas = topology::testing::nodes(numbers);
+  }
+
+  [[nodiscard]] bool has_voters(std::initializer_list<uint16_t> numbers) const {
+    return std::ranges::equal(voters, topology::testing::nodes(numbers));
+  }
+
+  [[nodiscard]] bool must_leader_go() const {
+    return is_leader_misplaced(map, {.voters = {voters.begin(), voters.end()}, .learners = {}},
+                               fitness, NodeNumber{1});
+  }
+
   topology::ClusterMap map;
   std::vector<VoterFitness> fitness;
   std::string labels;
@@ -100,10 +113,50 @@ TEST_CASE("voters: a voter that is away is replaced from its own rack", "[contro
   CHECK(cluster.voters.contains(NodeNumber{4}) == cluster.fitness[1].is_long_away);
 }
 
+TEST_CASE("voters: one partition has as few as its replication factor allows", "[control]") {
+  fails_with("control: spares add to the voters");
+  const auto [factor, wanted] =
+      GENERATE(table<uint8_t, size_t>({{1, 3}, {3, 3}, {4, 3}, {5, 5}, {7, 7}}));
+  const std::string racks = GENERATE("aaaaaaaaa", "abcabcabc");
+  CHECK(Electorate({.racks = racks, .partitions = 1, .factor = factor}).settle().size() == wanted);
+}
+
+TEST_CASE("voters: a spare votes only while a replica's node is away", "[control]") {
+  fails_with("control: a spare keeps its vote");
+  Electorate cluster({.racks = GENERATE("aaaaaaaaa", "abcabcabc"), .partitions = 1});
+  cluster.place_replicas({1, 8, 9});
+  cluster.settle();
+  CHECK(cluster.has_voters({1, 8, 9}));
+  cluster.set_away(8, true);
+  CHECK(cluster.settle().size() == 3);
+  CHECK_FALSE(cluster.voters.contains(NodeNumber{9}));
+  cluster.set_away(8, false);
+  cluster.settle();
+  CHECK(cluster.has_voters({1, 8, 9}));
+  CHECK_FALSE(cluster.must_leader_go());
+}
+
+TEST_CASE("voters: a spare that leads gives way to a replica's node", "[control]") {
+  Electorate cluster({.racks = "abcabc", .partitions = 1});
+  cluster.place_replicas({4, 5, 6});
+  CHECK_FALSE(cluster.must_leader_go());
+  cluster.settle();
+  CHECK(cluster.must_leader_go());
+  cluster.set_away(3, true);
+  CHECK_FALSE(cluster.must_leader_go());
+}
+
+TEST_CASE("voters: a spare votes if a rack would otherwise have the majority", "[control]") {
+  Electorate cluster({.racks = "aabc", .partitions = 1});
+  cluster.place_replicas({1, 2, 3});
+  CHECK(cluster.settle() == "abc");
+}
+
 TEST_CASE("voters: changes end and keep the spread, whichever nodes fail", "[control]") {
   const auto seed = GENERATE(range(0U, 150U));
   std::mt19937 random(seed);
-  const LocatedCluster::Layout layout = topology::testing::random_layout(random);
+  LocatedCluster::Layout layout = topology::testing::random_layout(random);
+  layout.partitions = seed % 2 == 0 ? 1 : 2;
   Electorate cluster(layout);
   const bool can_spread =
       layout.factor < 5 && std::set<char>(layout.racks.begin(), layout.racks.end()).size() >= 3;

@@ -138,6 +138,15 @@ ScriptedCluster::ScriptedCluster(const Setup& setup)
            is_fully_connected(world_);
   });
   place_replicas(setup);
+  if (setup.is_unsplit) {
+    run_until("the replicas' nodes to be the voters", [this] {
+      const auto has_lease = [this](NodeNumber node) {
+        return machine_of(world_, node)->member()->has_lease();
+      };
+      return newest_configuration(world_)->voters == map().partitions.front().replicas &&
+             std::ranges::all_of(numbers_, has_lease);
+    });
+  }
   if (setup.needs_hints) {
     run_until("hints",
               [this] { return hint_delivery_of(world_.machine(kCoordinator))->may_take(); });

@@ -34,7 +34,8 @@ namespace quoris::sim::stories {
 
 using data::testing::tell;
 
-// The indexes of the machines. The coordinator has no replicas, and is the Raft leader.
+// The indexes of the machines. The coordinator has no replicas, and is the Raft leader. In an
+// unsplit cluster the replicas' nodes are the voters, so one of them leads instead.
 enum Role : uint8_t {
   kCoordinator,
   kReplica1,
