@@ -394,7 +394,10 @@ void Control::do_what_is_due() {
       number_fence_.run(raft_->snapshot_index(), storage_->is_idle() && !storage_->has_failed());
     }
   }
-  if (raft_ != nullptr && monitor_.due_us() <= now) monitor_.run(*raft_, *gossip_, is_breathing_);
+  if (raft_ != nullptr && monitor_.due_us() <= now) {
+    monitor_.run(*raft_, *gossip_, is_breathing_);
+    raft_->set_disk_wait_us(monitor_.disk_wait_us(raft_->configuration().voters));
+  }
   proposals_.own().give_up(now);
   if (raft_ != nullptr) proposals_.send_due(*raft_);
 }
@@ -407,7 +410,10 @@ bool Control::take_raft_output() {
   }
   raft::Output output = raft_->take_output();
   if (output.is_empty()) return false;
-  if (output.persist) storage_->persist(std::move(*output.persist));
+  if (output.persist) {
+    if (storage_->is_idle()) monitor_.fsyncs().begin_raft_write(*output.persist, now_us());
+    storage_->persist(std::move(*output.persist));
+  }
   for (const raft::Outgoing& outgoing : output.messages) {
     std::visit([&](const auto& message) { peers_.send(outgoing.to, message); }, outgoing.message);
     if (std::holds_alternative<raft::Heartbeat>(outgoing.message)) {
@@ -460,6 +466,7 @@ void Control::on_rumor_of_later_start(const membership::Event& event) {
 
 void Control::on_persisted(uint64_t sequence) {
   QUORIS_ASSERT(phase_ != Phase::joining);
+  monitor_.fsyncs().end_raft_write(now_us());
   raft_->persisted(now_us(), sequence);
   pump();
 }

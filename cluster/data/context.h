@@ -113,6 +113,9 @@ class Context {
 
   void set_timeouts(member::Timeouts timeouts) { timeouts_ = timeouts; }
 
+  // Extends a duration that spans fsyncs by the time that slow disks need.
+  [[nodiscard]] uint64_t with_fsyncs(uint64_t us) const { return us + timeouts_.disk_wait_us; }
+
   void log(std::string_view line) const { parts_.log(line); }
 
   // Writes a debug log line if the topic is enabled. A disabled topic costs two comparisons.

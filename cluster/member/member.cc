@@ -260,6 +260,8 @@ void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->monitor().note_syncs(count, last_us, are_awaited);
 }
 
+uint64_t Member::disk_wait_us() const { return control_->monitor().data_disk_wait_us(); }
+
 Result<std::string_view> Member::rewrite_lost_files(bool is_damaged) {
   return control_->rewrite_lost_files(is_damaged);
 }

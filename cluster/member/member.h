@@ -223,6 +223,8 @@ class Member final : public TurnHandler {
   // Reports the log's fsyncs for the judgement of this node's health
   // (control/health/health_monitor.h).
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
+  // Returns the time that the replicas' slow disks add to timeouts. It is 0 with fast disks.
+  [[nodiscard]] uint64_t disk_wait_us() const;
   // Reports that a large item is advancing on the data link to or from `peer`.
   void note_transfer(NodeNumber peer);
   // Called while the peer takes large changes much more slowly than a majority does.

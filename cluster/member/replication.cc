@@ -309,7 +309,8 @@ bool Replication::can_move_later(PartitionIndex partition) const {
 // Allow time after a majority returns: delayed messages of the old leader can postpone elections.
 bool Replication::awaits_election(uint64_t now_us) {
   if (parts_.member.reaches_majority()) {
-    return now_us <= std::max(leased_us_, no_majority_us_) + timing().election_wait_us;
+    const uint64_t wait_us = timing().election_wait_us + parts_.member.disk_wait_us();
+    return now_us <= std::max(leased_us_, no_majority_us_) + wait_us;
   }
   no_majority_us_ = now_us;
   return false;
@@ -397,6 +398,7 @@ void Replication::receive() {
 }
 
 void Replication::tick_replicator() {
+  replicator_->set_timeouts(timeouts_.with_disk_wait(parts_.member.disk_wait_us()));
   replicator_->tick();
   for (const NodeNumber peer : replicator_->transfers().moving_links())
     parts_.member.note_transfer(peer);

@@ -20,6 +20,15 @@ void Raft::restart_election_timer() {
       now_us_ + options_.election_timeout_us + rng_.below(options_.election_timeout_us);
 }
 
+// A vote takes two fsyncs at the candidate, and then two at the voter, which may first have to
+// finish another write. A node that has voted must not begin the next election meanwhile.
+uint64_t Raft::election_due_us() const {
+  const bool awaits_outcome = role_ != Role::pre_candidate && leader_ == kNobody &&
+                              hard_state_.vote != kNobody && term() > log_.last_term() &&
+                              !QUORIS_PLANTED("raft: an election ignores slow disks");
+  return election_at_us_ + (awaits_outcome ? disk_wait_us_ * 3 / 2 : 0);
+}
+
 void Raft::become_follower(Term term, NodeNumber leader) {
   const bool was_follower = role_ == Role::follower;
   if (role_ == Role::leader) {
@@ -66,8 +75,8 @@ void Raft::campaign(bool is_transfer) {
   leader_ = kNobody;
   votes_.clear();  // our own counts once it is durable
   // Nobody is bound to a leader now: when votes were split the next try can come sooner.
-  // A vote waits for the disks of the candidate and the voter in turn, so after repeated failures
-  // the candidate allows for slow ones.
+  // After repeated failures, the candidate allows for slow links, and for disks whose speed it
+  // does not know.
   constexpr uint64_t kBackoffMax = 4;
   const uint64_t wait_us =
       options_.election_timeout_us / 2 * std::clamp<uint64_t>(failed_terms, 1, kBackoffMax);

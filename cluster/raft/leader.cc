@@ -265,7 +265,7 @@ Result<Done, Refusal> Raft::hand_over(uint64_t now_us, NodeNumber target) {
   }
   if (target == options_.self || !configuration().is_voter(target)) return Refusal::senseless;
   handover_ = Handover{.target = target,
-                       .deadline_us = now_us_ + options_.election_timeout_us,
+                       .deadline_us = now_us_ + options_.election_timeout_us + disk_wait_us_,
                        .ask_at_us = now_us_,
                        .is_asked = false};
   go_on_with_handover();

@@ -47,7 +47,7 @@ void Raft::tick(uint64_t now_us) {
     case Role::follower:
     case Role::pre_candidate:
     case Role::candidate:
-      if (now_us_ < election_at_us_ || is_quiet()) return;
+      if (now_us_ < election_due_us() || is_quiet()) return;
       return disk_fails_ ? wait_for_leader() : begin_pre_vote();
     case Role::stopped:
       return;
@@ -56,7 +56,7 @@ void Raft::tick(uint64_t now_us) {
 
 uint64_t Raft::wake_at_us() const {
   if (role_ == Role::stopped) return std::numeric_limits<uint64_t>::max();
-  if (role_ != Role::leader) return std::max(election_at_us_, quiet_until_us_);
+  if (role_ != Role::leader) return std::max(election_due_us(), quiet_until_us_);
   if (!handover_) return heartbeat_at_us_;
   return std::min(heartbeat_at_us_, handover_->deadline_us);
 }

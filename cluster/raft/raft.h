@@ -153,6 +153,12 @@ class Raft {
   // A campaign raises the term by `step`, unless the leader has asked for it.
   void set_term_step(uint64_t step) { term_step_ = step; }
 
+  // Sets how much longer a few fsyncs take on the voters' disks than on fast ones. Elections and
+  // transfers wait that much longer for their outcome. Quiet periods and leases stay the same.
+  void set_disk_wait_us(uint64_t us) { disk_wait_us_ = us; }
+
+  [[nodiscard]] uint64_t disk_wait_us() const { return disk_wait_us_; }
+
   // Takes an earlier process's committed_entry(). Ignored if the log lacks that entry.
   void recall_committed(LogBase entry);
   // Makes the next output persist hard state, snapshot and log in full.
@@ -267,6 +273,7 @@ class Raft {
   [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] bool reaches_vote_floor(LogIndex index, Term term) const;
   void restart_election_timer();
+  [[nodiscard]] uint64_t election_due_us() const;
   void become_follower(Term term, NodeNumber leader);
   void wait_for_leader();
   void begin_pre_vote();
@@ -360,6 +367,7 @@ class Raft {
   std::deque<Held> held_;
   std::vector<Outgoing> ready_;
   SnapshotPtr restore_;
+  uint64_t disk_wait_us_ = 0;
 };
 
 }  // namespace quoris::raft

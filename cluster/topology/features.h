@@ -25,6 +25,7 @@ enum class Feature : uint8_t {
   // Reads a stored map: whether the release that last ran on a directory applied edited users.
   stored_adopted_users,
   // Gates for rolling upgrades.
+  slow_disk_reports,  // the message SlowDisk
 };
 
 // The version of project() in CMakeLists.txt.

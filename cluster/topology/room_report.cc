@@ -51,6 +51,14 @@ DataSize RoomReport::size_of(PartitionIndex partition) const {
   return listed == unusual.end() ? usual : listed->size;
 }
 
+bool has_outgrown(uint64_t reported_bytes, uint64_t bytes) {
+  // Less data fits into any node's working memory, and less growth is within the estimate's error.
+  constexpr uint64_t kCheckedBytesMin = 4 << 20;
+  constexpr uint64_t kGrowthDivisor = 128;
+  return bytes > std::max(kCheckedBytesMin, reported_bytes + reported_bytes / kGrowthDivisor) &&
+         !QUORIS_PLANTED("healing: grown data is reported late");
+}
+
 uint64_t disk_space_for(uint64_t snapshot_bytes) {
   // The reserve is a tenth of the volume (src/server/storage/disk_space.h).
   return 2 * snapshot_bytes + std::clamp<uint64_t>(snapshot_bytes / 4, 256 << 10, 64 << 20);

@@ -71,6 +71,9 @@ struct RoomReport {
       kFields{};
 };
 
+// Returns true if a node's data has grown so much that a report of it must be replaced at once.
+[[nodiscard]] bool has_outgrown(uint64_t reported_bytes, uint64_t bytes);
+
 // Returns the space for two snapshots of this size, and for the reserve.
 [[nodiscard]] uint64_t disk_space_for(uint64_t snapshot_bytes);
 

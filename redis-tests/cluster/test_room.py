@@ -1,6 +1,6 @@
 """Joins and the split wait until the nodes have the memory for them."""
 
-from support.cluster import JOIN_S, KNOWN_S, START_S, ClusterTest
+from support.cluster import JOIN_S, KNOWN_S, ClusterTest
 
 
 def conditions(node):
@@ -11,14 +11,10 @@ class Room(ClusterTest):
     def test_keys_without_expiry_must_fit_into_a_new_node(self):
         cluster = self.cluster(1, "--maxmemory-policy", "volatile-lru")
         first, = cluster.nodes
+        first.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "100mb")
         for key in range(100):
             first.call("SET", key, bytes(120_000))
         first.call("EXPIRE", 0, 3600)
-        # A report of its size may be a second old. After a restart the first one has all keys.
-        first.terminate()
-        first.begin()
-        cluster.wait(lambda: first.ask("DBSIZE") == 100, "it has loaded", START_S)
-        first.call("CLUSTER", "CONFIG", "LOCAL", "maxmemory", "100mb")
         small = cluster.add("--maxmemory", "12mb")
         small.begin()
         cluster.wait_agreed(2, JOIN_S)

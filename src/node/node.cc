@@ -215,6 +215,7 @@ inline Node::Turn Node::apply_cluster_state() {
   if (runtime_.cluster() != nullptr) {
     replicaof_->begin_turn();
     failover_->begin_turn();
+    room_reporter_.begin_turn(modules_);
   }
   storage_.journal().refresh();
   SharedData* const shared = shared_data();

@@ -39,9 +39,17 @@ struct Relayed {
       kFields{};
 };
 
+// A node sends this in each probe round while its FsyncMeter shows a slow disk.
+struct SlowDisk {
+  uint64_t fsync_us = 0;
+
+  static constexpr FieldList<&SlowDisk::fsync_us> kFields{};
+};
+
 using HealthMessages =
     bus::MessageTable<bus::Row<"DATA-PROBE", 80, bus::LinkKind::data, DataProbe>,
                       bus::Row<"HEALTH", 81, bus::LinkKind::control, HealthReport>,
-                      bus::Row<"RELAYED", 82, bus::LinkKind::control, Relayed>>;
+                      bus::Row<"RELAYED", 82, bus::LinkKind::control, Relayed>,
+                      bus::Row<"SLOW-DISK", 83, bus::LinkKind::control, SlowDisk>>;
 
 }  // namespace quoris::control

@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "cluster/control/event_log.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
@@ -21,6 +22,10 @@ constexpr uint64_t kPadEveryRounds = 4;
 constexpr uint64_t kWithoutMapRounds = 4;
 constexpr uint64_t kTimelyEchoRounds = 3;
 constexpr uint64_t kBypassRounds = 6;
+constexpr uint64_t kSlowDiskLifeRounds = 4;
+
+// The fsyncs that a timeout allows for: two in a row, each of which may wait for an earlier one.
+constexpr uint64_t kFsyncsPerTimeout = 4;
 
 // A node reports its own links as stuck earlier than its peers do, because a large message may
 // block its control links at any moment.
@@ -97,6 +102,8 @@ void HealthMonitor::begin_round(const raft::Raft& raft, const membership::Gossip
     return peer == peers_.end() || round_ > peer->second.report_round + kReportLifeRounds;
   });
   report();
+  report_slow_disk();
+  data_disk_wait_us_ = find_data_disk_wait_us();
   choose_routes(gossip);
   judge_.observe(context_.map, reports_, find_without_map(raft), now);
 }
@@ -148,6 +155,45 @@ void HealthMonitor::report() {
     for (const auto& [member, peer] : peers_) send(member, own);
   }
   reports_[context_.self.number] = std::move(own);
+}
+
+void HealthMonitor::report_slow_disk() {
+  if (fsyncs_.steady_us() <= FsyncMeter::kFastUs ||
+      !topology::supports(directory_.known_map(), topology::Feature::slow_disk_reports)) {
+    return;
+  }
+  for (const auto& [member, peer] : peers_) send(member, SlowDisk{.fsync_us = fsyncs_.steady_us()});
+}
+
+uint64_t HealthMonitor::disk_wait_of(NodeNumber member) const {
+  uint64_t fsync_us = member == context_.self.number ? fsyncs_.steady_us() : 0;
+  if (const auto peer = peers_.find(member);
+      peer != peers_.end() && round_ <= peer->second.slow_round + kSlowDiskLifeRounds) {
+    fsync_us = peer->second.slow_fsync_us;
+  }
+  if (QUORIS_PLANTED("health: timeouts ignore slow disks")) return 0;
+  return kFsyncsPerTimeout *
+         (std::clamp(fsync_us, FsyncMeter::kFastUs, FsyncMeter::kSlowestUs) - FsyncMeter::kFastUs);
+}
+
+uint64_t HealthMonitor::disk_wait_us(const std::vector<NodeNumber>& group) const {
+  std::vector<uint64_t> waits;
+  for (const NodeNumber member : group) {
+    if (reports_.contains(member)) waits.push_back(disk_wait_of(member));
+  }
+  std::ranges::sort(waits);
+  return waits.empty() ? 0 : waits[std::min(group.size() / 2, waits.size() - 1)];
+}
+
+uint64_t HealthMonitor::find_data_disk_wait_us() const {
+  const auto is_slow = [this](const auto& each) { return disk_wait_of(each.first) > 0; };
+  if (std::ranges::none_of(reports_, is_slow)) return 0;
+  uint64_t wait_us = 0;
+  for (const topology::Partition& partition : context_.map.partitions) {
+    wait_us =
+        std::max({wait_us, disk_wait_of(partition.primary.node), disk_wait_us(partition.replicas)});
+  }
+  return wait_us;
 }
 
 template <class Predicate>
@@ -230,7 +276,8 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
 
 std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
   std::set<NodeNumber> found;
-  const uint64_t silence_us = kWithoutMapRounds * context_.options.health.probe_us;
+  const uint64_t probe_us = context_.options.health.probe_us;
+  const uint64_t rounds = kWithoutMapRounds + raft.disk_wait_us() / probe_us;
   for (auto& [member, peer] : peers_) {
     const auto follower = raft.followers().find(member);
     if (follower == raft.followers().end()) {
@@ -241,8 +288,8 @@ std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
     if (std::exchange(peer.match, match) != match || match >= context_.map.version) {
       peer.match_round = round_;
     }
-    const bool is_silent = context_.now_us() > follower->second.heard_us + silence_us;
-    if (is_silent || round_ > peer.match_round + kWithoutMapRounds) found.insert(member);
+    const bool is_silent = context_.now_us() > follower->second.heard_us + rounds * probe_us;
+    if (is_silent || round_ > peer.match_round + rounds) found.insert(member);
   }
   return found;
 }
@@ -268,10 +315,22 @@ void HealthMonitor::note_bottleneck(NodeNumber member) {
 }
 
 void HealthMonitor::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
+  if (count > syncs_.count) fsyncs_.add(last_us);
   syncs_ = {.count = count,
             .last_us = last_us,
             .round = count != syncs_.count ? round_ : syncs_.round,
             .are_awaited = are_awaited};
+}
+
+void HealthMonitor::set_room(std::optional<topology::RoomReport> own) {
+  room_ = std::move(own);
+  const auto last = reports_.find(context_.self.number);
+  if (!room_ || last == reports_.end() || !context_.is_taking_part()) return;
+  HealthReport& report = last->second;
+  if (!topology::has_outgrown(report.room ? report.room->stored : 0, room_->stored)) return;
+  report.room = room_;
+  for (const auto& [member, peer] : peers_) send(member, report);
+  links_.flush();
 }
 
 bool HealthMonitor::takes(bus::Words words) {
@@ -288,6 +347,11 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
   if (auto* data_probe = std::get_if<DataProbe>(&*message)) {
     on_probe(from.number, std::move(*data_probe));
   } else if (const auto peer = peers_.find(from.number); peer != peers_.end()) {
+    if (const auto* slow = std::get_if<SlowDisk>(&*message)) {
+      peer->second.slow_fsync_us = slow->fsync_us;
+      peer->second.slow_round = round_;
+      return std::optional<Delivery>();
+    }
     auto& received = std::get<HealthReport>(*message);
     if (std::max(received.links.size(), received.stuck_nodes.size()) > topology::kNodeNumberMax ||
         !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
@@ -304,11 +368,23 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
 }
 
 void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
-  if (!std::exchange(message.is_echo, true)) return send(from, message);
+  const bool is_echo = std::exchange(message.is_echo, true);
+  if (!is_echo) send(from, message);
   const auto peer = peers_.find(from);
   if (peer == peers_.end()) return;
   const uint64_t now = context_.now_us();
-  peer->second.meter.on_echo(message.sent_us, now);
+  LinkMeter& meter = peer->second.meter;
+  if (is_echo) {
+    meter.on_echo(message.sent_us, now);
+  } else {
+    meter.on_peer_probe(message.sent_us, now);
+  }
+  // Either end may be the one that loses packets, so all links get repeated probes.
+  if (meter.take_loss()) repeats_until_round_ = round_ + kHealthWindow;
+  if (!is_echo) return;
+  if (round_ < repeats_until_round_ && meter.may_repeat()) {
+    send(from, DataProbe{.sent_us = message.sent_us});
+  }
   const bool is_timely =
       now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
   if (is_timely && message.padding.size() >= kProbePaddingBytes &&

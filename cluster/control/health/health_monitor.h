@@ -60,7 +60,18 @@ class HealthMonitor {
   // Sets the conditions that this node's next reports carry.
   void set_conditions(std::vector<ReportedCondition> own) { conditions_ = std::move(own); }
 
-  void set_room(std::optional<topology::RoomReport> own) { room_ = std::move(own); }
+  // Sets the sizes that this node's next reports carry. Reports them at once if they have grown
+  // much, so that the leader plans no move with the former ones.
+  void set_room(std::optional<topology::RoomReport> own);
+
+  [[nodiscard]] FsyncMeter& fsyncs() { return fsyncs_; }
+
+  // Returns the time to add to a timeout that spans fsyncs of a majority of `group`. It is 0 with
+  // fast disks. Members without a recent report are not expected to be part of that majority.
+  [[nodiscard]] uint64_t disk_wait_us(const std::vector<NodeNumber>& group) const;
+
+  // Returns the longest such time of any partition's primary and replicas, as of the last round.
+  [[nodiscard]] uint64_t data_disk_wait_us() const { return data_disk_wait_us_; }
 
   [[nodiscard]] const HealthReports& reports() const { return reports_; }
 
@@ -86,6 +97,8 @@ class HealthMonitor {
     LogIndex match{0};           // on the leader: the end of its Raft log
     uint64_t match_round = 0;    // when that log last grew or had the whole map
     bool is_bottleneck = false;  // in this round
+    uint64_t slow_fsync_us = 0;  // from its last SlowDisk
+    uint64_t slow_round = 0;     // when that arrived
   };
 
   struct Syncs {
@@ -97,6 +110,9 @@ class HealthMonitor {
 
   void begin_round(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
   void report();
+  void report_slow_disk();
+  [[nodiscard]] uint64_t disk_wait_of(NodeNumber member) const;
+  [[nodiscard]] uint64_t find_data_disk_wait_us() const;
   [[nodiscard]] std::vector<NodeNumber> find_stuck_nodes(bool is_busy) const;
   template <class Predicate>
   [[nodiscard]] bool holds_for_most_peers(Predicate holds) const;
@@ -118,11 +134,14 @@ class HealthMonitor {
   HealthJudge judge_;
   LoadMeter load_;
   Syncs syncs_;
+  FsyncMeter fsyncs_;
+  uint64_t data_disk_wait_us_ = 0;
   std::vector<ReportedCondition> conditions_;
   std::optional<topology::RoomReport> room_;
   std::map<NodeNumber, Peer> peers_;
   HealthReports reports_;
   uint64_t round_ = 0;
+  uint64_t repeats_until_round_ = 0;  // probes are repeated for one window after a lost packet
   uint64_t round_due_us_ = 0;
   std::optional<uint64_t> probes_due_us_;  // until this round's probes are sent
   uint64_t probes_late_us_ = 0;            // how late they were sent

@@ -113,7 +113,7 @@ bool LeaderLoop::hand_over_if_slow(raft::Raft& raft, const membership::Gossip& g
     committed_ = raft.commit_index();
     committed_us_ = now;
   }
-  if (now - committed_us_ < kDiskLagMaxUs) return false;
+  if (now - committed_us_ < kDiskLagMaxUs + raft.disk_wait_us()) return false;
   const NodeNumber successor = best_successor(raft, gossip);
   if (successor == raft::kNobody || !raft.hand_over(now, successor)) return false;
   context_.log.write(LogLevel::warning,

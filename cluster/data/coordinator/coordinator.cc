@@ -580,8 +580,8 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
   if (!has_new_primary && !has_new_lock_taker_) return;
   if (request.failovers == kFailoversMax) return;
   ++request.failovers;
-  request.due_us =
-      std::max(request.due_us, std::min(latest_us, working_us + member::timing().failover_wait_us));
+  const uint64_t wait_us = member::timing().failover_wait_us + delegate_.timeouts().disk_wait_us;
+  request.due_us = std::max(request.due_us, std::min(latest_us, working_us + wait_us));
 }
 
 void Coordinator::tick() {

@@ -163,7 +163,8 @@ bool Progress::has_quorum_in_sync() const {
 bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = of(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&
-         context_.now_us() > replica_progress.awaited_since_us + member::timing().ack_timeout_us &&
+         context_.now_us() > replica_progress.awaited_since_us +
+                                 context_.with_fsyncs(member::timing().ack_timeout_us) &&
          (node == context_.self() || context_.peers().has_room(node)) &&
          !context_.transfers().is_active(node);
 }

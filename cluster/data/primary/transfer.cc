@@ -14,7 +14,7 @@
 namespace quoris::data {
 
 void Transfer::pause() {
-  pause_until_us_ = context_.now_us() + member::timing().transfer_pause_us;
+  pause_until_us_ = context_.now_us() + context_.with_fsyncs(member::timing().transfer_pause_us);
   is_pausing_ = true;
 }
 
@@ -51,7 +51,8 @@ void Transfer::advance_handover() {
   // Hand over only when a quorum has every answered write: a write at ONE may exist only here.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
   // The second half of the pause is left for the map change.
-  const uint64_t until_us = pause_until_us_ - member::timing().transfer_pause_us / 2;
+  const uint64_t until_us =
+      pause_until_us_ - context_.with_fsyncs(member::timing().transfer_pause_us) / 2;
   if (awaits_vote(until_us)) return;
   // If the next primary missed a change, this node would need a Merkle resync. The outcome of a
   // prepared batch will be one, and no reply waits for those of background work.

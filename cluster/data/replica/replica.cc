@@ -151,7 +151,7 @@ void Replica::leave_stream(Epoch epoch) {
 }
 
 void Replica::give_way_to(NodeNumber successor) {
-  successor_due_us_ = context_.now_us() + member::timing().transfer_pause_us;
+  successor_due_us_ = context_.now_us() + context_.with_fsyncs(member::timing().transfer_pause_us);
   context_.parts().propose_primary(where(), successor);
 }
 

@@ -260,7 +260,8 @@ void Batch::start_timeout(size_t bytes) {
   for (const Transaction& one : requests_) doublings = std::max(doublings, one.timeouts);
   sent_us_ = context_.busy().working_us();
   due_us_ = sent_us_ + bytes / kMutationBytesPerUs +
-            (member::timing().step_timeout_us << std::min(doublings, kTimeoutDoublingsMax));
+            context_.with_fsyncs(member::timing().step_timeout_us
+                                 << std::min(doublings, kTimeoutDoublingsMax));
 }
 
 bool Batch::request_locks() {
@@ -521,7 +522,8 @@ void Batch::check_epochs() {
         phase_ == Phase::locking ? share->epoch != Epoch{0} : share->awaited != 0;
     const topology::Partition* const entry = context_.entry(share->partition);
     if (!is_needed || entry == nullptr || entry->epoch == share->epoch) continue;
-    due_us_ = std::max(due_us_, sent_us_ + member::timing().transfer_pause_us);
+    due_us_ =
+        std::max(due_us_, sent_us_ + context_.with_fsyncs(member::timing().transfer_pause_us));
     if (entry->primary == share->primary) {
       share->epoch = entry->epoch;
     } else if (share->has_grant ||

@@ -128,7 +128,8 @@ bool Participant::is_outdated(BatchId batch) const {
 
 bool Participant::is_stalled() const {
   if (QUORIS_PLANTED("transactions: a paused primary refuses locks")) return !queue_.is_open();
-  return !is_started_ && context_.now_us() > created_us_ + member::timing().transfer_pause_us;
+  return !is_started_ &&
+         context_.now_us() > created_us_ + context_.with_fsyncs(member::timing().transfer_pause_us);
 }
 
 void Participant::on(const Call& call, LockStep& step) {

@@ -39,11 +39,20 @@ struct Timeouts {
   static constexpr uint64_t kMaxUs = 30'000'000;
 
   // How long a request waits for a primary without progress.
-  uint64_t request_us = kDefaultUs;
+  uint32_t request_us = kDefaultUs;
+  // The time that slow disks add to each timeout that spans fsyncs. `request_us` includes it.
+  uint32_t disk_wait_us = 0;
 
   [[nodiscard]] static constexpr Timeouts from_ms(int64_t ms) {
-    return {static_cast<uint64_t>(ms) * 1'000};
+    return {static_cast<uint32_t>(ms * 1'000)};
   }
+
+  [[nodiscard]] constexpr Timeouts with_disk_wait(uint64_t us) const {
+    return {.request_us = static_cast<uint32_t>(configured_us() + us),
+            .disk_wait_us = static_cast<uint32_t>(us)};
+  }
+
+  [[nodiscard]] constexpr uint64_t configured_us() const { return request_us - disk_wait_us; }
 
   // A transaction across partitions waits longer: it may have to wait for any node's failover.
   [[nodiscard]] constexpr uint64_t transaction_us() const { return request_us + 2'000'000; }
@@ -53,19 +62,19 @@ struct Timeouts {
   // gives up, so that the client learns that its request did not run.
   [[nodiscard]] constexpr uint64_t set_aside_us() const { return transaction_us() - 400'000; }
 
-  [[nodiscard]] constexpr uint64_t stalled_queue_us() const { return request_us * 4 / 5; }
+  [[nodiscard]] constexpr uint64_t stalled_queue_us() const { return uint64_t{request_us} * 4 / 5; }
 
   // A script fails if it still meets new keys after this time, because others wait for its locks.
-  [[nodiscard]] constexpr uint64_t key_search_us() const { return request_us * 4 / 5; }
+  [[nodiscard]] constexpr uint64_t key_search_us() const { return uint64_t{request_us} * 4 / 5; }
 
   // Locks without a prepare record are dropped after this time if requests wait for them.
   [[nodiscard]] constexpr uint64_t abandoned_lock_us() const {
-    return (request_us < kDefaultUs ? request_us : kDefaultUs) * 3 / 5;
+    return (configured_us() < kDefaultUs ? configured_us() : kDefaultUs) * 3 / 5 + disk_wait_us;
   }
 
   // A coordinator sends its floor only with a request, so its last results stay in the result
   // tables when it becomes idle. They are dropped after this time.
-  [[nodiscard]] constexpr uint64_t idle_result_us() const { return request_us * 6; }
+  [[nodiscard]] constexpr uint64_t idle_result_us() const { return configured_us() * 6; }
 
   // How long a node that closes its client connections waits for their last replies.
   [[nodiscard]] constexpr uint64_t last_reply_us() const { return request_us + 500'000; }

@@ -3,6 +3,7 @@
 // They affect speed and availability, never safety. The simulator checks that by drawing other
 // values for a run, within the relations that timing.cc states. The request timeout is a setting
 // (Timeouts in request.h); Raft, gossip and the bus have their own (cluster/control/options.h).
+// On slow disks, the durations that span fsyncs are extended by Timeouts::disk_wait_us.
 #pragma once
 
 #include <cstdint>

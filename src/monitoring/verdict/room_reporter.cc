@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/memory_guard.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/healing.h"
@@ -19,7 +20,20 @@ namespace {
 // Beyond `heal-after`: the time for a platform to delete the old machine, and for the moves.
 constexpr uint64_t kRecentJoinNs = uint64_t{3600} * kNsPerSecond;
 
+bool is_report_outgrown(MonitoringParts& node) {
+  const member::Member& cluster = *node.runtime.cluster();
+  const topology::RoomReport* const last = cluster.room_of(cluster.number());
+  const uint64_t reported = last == nullptr ? 0 : last->stored + last->overhead;
+  const uint64_t empty = node.storage.startup_memory();
+  return topology::has_outgrown(net_growth(reported, empty),
+                                net_growth(node.storage.data_memory(), empty));
+}
+
 }  // namespace
+
+void RoomReporter::begin_turn(MonitoringParts& node) {
+  if (measured_ != node.runtime.cluster()->map().version && is_report_outgrown(node)) report(node);
+}
 
 void RoomReporter::tick(MonitoringParts& node) {
   member::Member* const cluster = node.runtime.cluster();
@@ -28,7 +42,14 @@ void RoomReporter::tick(MonitoringParts& node) {
   cluster->set_evicts(load.default_limit == 0 &&
                       evicts_any_key(node.runtime.values().maxmemory_policy));
   const uint64_t now_ns = node.runtime.env().clock.monotonic_ns();
-  if (now_ns < due_ns_ && measured_ == cluster->map().version) return;
+  if (now_ns >= due_ns_ || measured_ != cluster->map().version || is_report_outgrown(node)) {
+    report(node);
+  }
+}
+
+void RoomReporter::report(MonitoringParts& node) {
+  member::Member* const cluster = node.runtime.cluster();
+  const uint64_t now_ns = node.runtime.env().clock.monotonic_ns();
   if (!cluster->map().shares_data() || node.storage.is_loading()) {
     return cluster->report_room(std::nullopt);
   }

@@ -53,7 +53,8 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .flags = not_in_redis | all_nodes,
      .kind = Integer{.field = &V::request_timeout_ms, .low = 1'500, .high = 30'000},
      .help = "Milliseconds that a command waits without progress for a primary or a quorum before "
-             "it fails. A transaction across partitions waits 2 s longer. Below the default, "
+             "it fails. A transaction across partitions waits 2 s longer, and disks whose fsyncs "
+             "take over 50 ms add up to 3.8 s. Below the default, "
              "clients may see errors during a failover. Set it on all nodes, with `CLUSTER CONFIG "
              "SET`, and keep it below the timeout of your clients."},
     {.name = "transaction-size-limit",

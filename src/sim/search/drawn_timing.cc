@@ -106,7 +106,7 @@ void draw_timing(SimRng& rng, SimOptions& options) {
   member::Timeouts timeouts;
   if (rng.chance(400)) {
     const uint64_t ms = rng.between(member::Timeouts::kMinUs, kDrawnTimeoutMaxUs) / kUsPerMs;
-    timeouts.request_us = ms * kUsPerMs;
+    timeouts = member::Timeouts::from_ms(static_cast<int64_t>(ms));
     options.settings.emplace_back("request-timeout", std::to_string(ms));
   }
   member::Timing table;

@@ -104,6 +104,63 @@ TEST_CASE("health: a slow disk degrades its node, but two stalls of an idle one 
   CHECK(test.mark_of(2) == (slow_syncs == 2 ? Degradation::none : Degradation::slow));
 }
 
+TEST_CASE("health: timeouts follow the disks that writes wait for, up to a second", "[health]") {
+  HealthWorld test(3);
+  uint64_t count = 0;
+  const auto wait_after = [&](size_t index, std::initializer_list<uint64_t> fsyncs_us) {
+    for (const uint64_t us : fsyncs_us) {
+      test.world.control(index).monitor().note_syncs(++count, us, true);
+    }
+    test.world.advance_ms(2'000);
+    return test.world.control(0).monitor().disk_wait_us(test.map().partitions.front().replicas);
+  };
+  CHECK(wait_after(1, {300'000, 300'000}) == 0);  // the other two are a majority
+  CHECK(wait_after(2, {50'000, 900'000}) == 0);   // a single stall
+  CHECK(wait_after(2, {900'000}) == 1'000'000);
+  CHECK(wait_after(1, {5'000'000, 5'000'000}) == 3'400'000);
+  CHECK(wait_after(2, {5'000'000, 5'000'000}) == 3'800'000);
+  CHECK(wait_after(2, {1'000}) == 0);
+}
+
+TEST_CASE("health: voters with slow disks elect a leader", "[health]") {
+  fails_with("raft: an election ignores slow disks");
+  const uint64_t fsync_ms = GENERATE(500U, 1'000U);
+  const size_t first_slow = GENERATE(1U, 2U);
+  HealthWorld test(3);
+  // One job of the simulated disk stands for both fsyncs of a vote.
+  for (size_t i = first_slow; i < 3; ++i)
+    test.world.node(i).disk().set_latency_us(2'000 * fsync_ms);
+  test.world.node(0).kill();
+  test.world.until([&] { return test.world.leader() < 3; }, 3'000 + 20 * fsync_ms, "a leader");
+  const Term term = test.world.control(1).raft()->term();
+  test.world.advance_ms(20'000);
+  CHECK(test.world.control(1).raft()->term() == term);
+}
+
+TEST_CASE("health: the leader learns at once that a node's data has grown", "[health]") {
+  fails_with("healing: grown data is reported late");
+  HealthWorld test(3);
+  for (const uint64_t bytes : {10'000'000U, 10'100'000U, 90'000'000U}) {
+    test.world.control(1).monitor().set_room(topology::RoomReport{.stored = bytes});
+    test.world.advance_ms(5);
+    const topology::RoomReport* const room =
+        test.world.node(0).member().room_of(test.world.control(1).number());
+    REQUIRE(room != nullptr);
+    CHECK(room->stored == bytes);
+  }
+}
+
+TEST_CASE("health: a node that loses a fifth of its incoming packets is degraded", "[health]") {
+  fails_with("health: probes are not repeated on a lossy link");
+  HealthWorld test(5);
+  const size_t index = GENERATE(1U, 2U, 3U, 4U);
+  test.set_links_of(index, {.loss_permille = 200});
+  test.world.advance_ms(10'000);
+  for (size_t i = 0; i < 5; ++i) {
+    CHECK(test.mark_of(i) == (i == index ? Degradation::slow : Degradation::none));
+  }
+}
+
 TEST_CASE("health: a node that loses large packets stays degraded until they pass", "[health]") {
   HealthWorld test(3);
   test.set_links_of(2, {.packet_bytes_max = 1'400});
