@@ -42,6 +42,12 @@ constexpr uint64_t kWrittenOutAfterUs = 40 * kUsPerSecond;
 constexpr uint64_t kRetryMinUs = 100'000;
 constexpr uint64_t kRetryMaxUs = 2'000'000;
 
+// The window of a disk that has not shown its speed. Larger: one fsync of a very slow disk lasts so
+// long that it counts as a stall. Smaller: a disk with a long latency loses throughput.
+constexpr uint64_t kWindowBytesMin = uint64_t{4} << 20;
+// The window grows to at most this multiple of an fsync's bytes, which a cache may have taken.
+constexpr uint64_t kWindowGrowth = 4;
+
 }  // namespace
 
 // --- opening and closing ------------------------------------------------------------------------
@@ -68,7 +74,8 @@ AppendLog::AppendLog(const Env& env, LogOwner& owner, Options options, const Sta
       write_has_failed_(std::make_shared<bool>(false)),
       spare_(disk_, join(options_.directory, kNextSegmentName)),
       prewriting_helps_(disk_.overwrites_in_place(options_.directory)),
-      retry_us_(kRetryMinUs) {}
+      retry_us_(kRetryMinUs),
+      window_bytes_(kWindowBytesMin) {}
 
 AppendLog::~AppendLog() {
   for (const TimerId timer : {sync_timer_, retry_timer_, pace_timer_, mark_timer_}) {
@@ -125,6 +132,7 @@ void AppendLog::submit(Disk::LogJob job, std::function<void(AppendLog&, const St
 
 void AppendLog::finish_turn() {
   buffer_.finish_turn(synced_);
+  if (!behind_since_ns_ && is_behind()) behind_since_ns_ = clock_.monotonic_ns();
   if (buffer_.sealed() != written_) pump();
 }
 
@@ -284,7 +292,7 @@ bool AppendLog::sync_is_due() const {
   const bool is_never = options_.policy == SyncPolicy::never;
   const uint64_t bytes_max =
       std::min(is_never ? options_.kept_bytes : UINT64_MAX, options_.sync_bytes);
-  if (sync_wanted_ > synced_ || buffer_.retained() >= bytes_max) return true;
+  if (sync_wanted_ > synced_ || buffer_.retained() >= bytes_max || is_behind()) return true;
   return options_.policy == SyncPolicy::every_second && sync_timer_ == TimerId{0} &&
          clock_.monotonic_ns() >= next_sync_ns_;
 }
@@ -361,13 +369,32 @@ void AppendLog::on_sync_done(Sync& sync, const Status& status) {
 }
 
 void AppendLog::note_synced(const SyncTask& task, LogPosition to) {
+  resize_window(distance(std::min(synced_, to), to));
   synced_ = to;
   buffer_.release(to);
+  ticks_behind_ = 0;
+  if (!is_behind()) behind_since_ns_.reset();
   for (const SegmentPtr& segment : task.segments) segment->name_is_durable = true;
   // From the newest on, up to those that are closed already.
   for (size_t i = segments_.size() - 1; i-- > 0 && segments_[i]->files.writing != nullptr;) {
     if (segments_[i + 1]->head.begin <= to) segments_[i]->files = SegmentFiles();
   }
+}
+
+// A short fsync shows only the least that the disk can do, so it never shrinks the window.
+void AppendLog::resize_window(uint64_t synced_bytes) {
+  const uint64_t took_us = std::max(figures_.last_sync_us, kUsPerSecond / kWindowGrowth);
+  const uint64_t least = took_us > kUsPerSecond ? kWindowBytesMin : window_bytes_;
+  window_bytes_ = std::max(least, synced_bytes * kUsPerSecond / took_us);
+}
+
+uint64_t AppendLog::lag_us() const {
+  if (!behind_since_ns_ || !is_behind()) return 0;
+  const uint64_t since_ns =
+      std::min(*behind_since_ns_, syncs_.empty() ? UINT64_MAX : syncs_.front()->began_ns);
+  const uint64_t lag_us =
+      std::max((clock_.monotonic_ns() - since_ns) / kNsPerUs, figures_.last_sync_us);
+  return lag_us - std::min(lag_us, large_batch_us());
 }
 
 void AppendLog::arm_sync_timer() {

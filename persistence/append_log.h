@@ -24,13 +24,15 @@
 // tail.
 //
 // Invariants: synced() <= written() <= appended(); none of them, nor acknowledged(), goes back.
-// All results come on the reactor thread. Limit: Options::buffer_bytes_max, by accepts().
+// All results come on the reactor thread. Limits: is_behind(), and Options::buffer_bytes_max for
+// what can't wait.
 #pragma once
 
 #include <algorithm>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -84,7 +86,7 @@ class AppendLog {
     SyncPolicy policy = SyncPolicy::every_second;
     // When a segment is full. Smaller: more space comes back after a snapshot. Larger: fewer files.
     uint64_t segment_bytes = uint64_t{16} << 20;
-    // What may wait for the disk before writes are refused.
+    // What may wait for the disk before room() is 0.
     uint64_t buffer_bytes_max = uint64_t{256} << 20;
     // A sync begins early if so much waits for it: costs fsyncs under load, saves memory.
     uint64_t sync_bytes = uint64_t{32} << 20;
@@ -138,7 +140,7 @@ class AppendLog {
   // Replies to what stands before this may leave under the policy.
   [[nodiscard]] LogPosition acknowledged() const;
 
-  // False while the disk fails or too much waits for it: commands that write are to be refused.
+  // False while the disk fails or too much waits for it.
   [[nodiscard]] bool accepts() const { return !failed_ && room() > 0; }
 
   // Bytes that may still wait for the disk, be it well or not. One large batch is not counted,
@@ -169,6 +171,28 @@ class AppendLog {
   void set_memory_budget(uint64_t sync_bytes, uint64_t unsynced_max);
 
   [[nodiscard]] bool is_over_budget() const { return buffer_.retained() > unsynced_max_; }
+
+  // Returns true if writers should wait for an fsync: the unsynced bytes exceed the memory budget,
+  // or what the disk syncs in about a second. Like room(), the latter leaves out one large batch.
+  [[nodiscard]] bool is_behind() const {
+    return is_over_budget() || buffer_.retained() > window_bytes_ + buffer_.largest_batch();
+  }
+
+  // Returns 0 unless is_behind(). Otherwise returns for how long that has held or how long an fsync
+  // takes, whichever is longer, less large_batch_us().
+  [[nodiscard]] uint64_t lag_us() const;
+
+  // Returns how long a working disk may take for the largest unsynced batch.
+  [[nodiscard]] uint64_t large_batch_us() const {
+    constexpr uint64_t kBytesPerUsMin = 10;
+    return buffer_.largest_batch() / kBytesPerUsMin;
+  }
+
+  // Called once a second.
+  void tick() { ticks_behind_ = is_behind() ? ticks_behind_ + 1 : 0; }
+
+  // Returns for how many ticks is_behind() has held without a successful fsync.
+  [[nodiscard]] uint64_t ticks_behind() const { return ticks_behind_; }
 
   // acknowledged() may have grown afterwards.
   void set_policy(SyncPolicy policy);
@@ -247,6 +271,7 @@ class AppendLog {
   void on_sync_late();
   void on_sync_done(Sync& sync, const Status& status);
   void note_synced(const SyncTask& task, LogPosition to);
+  void resize_window(uint64_t synced_bytes);
   void arm_sync_timer();
 
   [[nodiscard]] bool wants_mark() const;
@@ -314,6 +339,10 @@ class AppendLog {
   LogFigures figures_;
   LogBuffer::Pieces inline_pieces_;
   WeakSelf<AppendLog> self_{*this};
+
+  uint64_t window_bytes_;  // about a second of the disk's measured throughput
+  std::optional<uint64_t> behind_since_ns_;
+  uint64_t ticks_behind_ = 0;
 };
 
 }  // namespace quoris::persistence

@@ -256,6 +256,10 @@ void Member::set_evicts(bool evicts) {
   control_->status().set_flag(membership::Notes::kEvicts, evicts);
 }
 
+uint64_t Member::usual_sync_us() const {
+  return control::usual_sync_us(map(), control_->monitor().reports(), number());
+}
+
 void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->monitor().note_syncs(count, last_us, are_awaited);
 }

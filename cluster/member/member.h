@@ -225,6 +225,8 @@ class Member final : public TurnHandler {
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
   // Returns the time that the replicas' slow disks add to timeouts. It is 0 with fast disks.
   [[nodiscard]] uint64_t disk_wait_us() const;
+  // Returns the median time of the other members' fsyncs, or 0 if fewer than two report one.
+  [[nodiscard]] uint64_t usual_sync_us() const;
   // Reports that a large item is advancing on the data link to or from `peer`.
   void note_transfer(NodeNumber peer);
   // Called while the peer takes large changes much more slowly than a majority does.

@@ -7,6 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
@@ -25,7 +26,29 @@ constexpr size_t kForBalanceAtOnce = 128;
 // replicas have failed too. Queries wait meanwhile, by default for up to ten seconds.
 constexpr uint64_t kOutrankedUsMax = 2'000'000;
 
+// A log lags alone if its lag reaches both this time and this multiple of the others' fsyncs.
+constexpr uint64_t kLogLagUsMin = 100'000;
+constexpr uint64_t kLogLagRatio = 4;
+// Writers wait this long for such a log. A shorter time hands partitions over for a hiccup, or
+// before the others have reported that their fsyncs are just as slow.
+constexpr uint64_t kSlowLogUs = 1'000'000;
+
 }  // namespace
+
+bool PrimaryTransfers::judge_log(uint64_t lag_us, Clock& clock) {
+  if (lag_us < kLogLagUsMin && slow_log_us_ == 0) return false;
+  const uint64_t now_us = clock.monotonic_ns() / kNsPerUs;
+  if (now_us < judged_us_ + timing().tick_us) return false;
+  const uint64_t step_us = now_us - std::exchange(judged_us_, now_us);
+  const uint64_t usual_us = member_.usual_sync_us();
+  if (usual_us == 0 || lag_us < std::max(kLogLagUsMin, kLogLagRatio * usual_us)) {
+    slow_log_us_ -= std::min(slow_log_us_, step_us);
+    return false;
+  }
+  const uint64_t total_us = slow_log_us_ == 0 ? 0 : slow_log_us_ + step_us;
+  slow_log_us_ = std::min(std::max(total_us, lag_us), kSlowLogUs);
+  return slow_log_us_ == kSlowLogUs && !QUORIS_PLANTED("pacing: a slow primary stays");
+}
 
 void PrimaryTransfers::give_all(bool gives_all) {
   if (gives_all == gives_all_) return;

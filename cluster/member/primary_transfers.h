@@ -2,8 +2,8 @@
 //
 // Some are transferred for balance, as the planner says, on request, or because most replicas hold
 // a different value than this node. All are transferred while the node shuts down, is degraded or
-// its disk fails: each goes to an in-sync replica on a healthy node, and stays if there is none.
-// So are they while its search indexes can't answer, and those of a replica can.
+// its disk fails or falls behind: each goes to an in-sync replica on a healthy node, and stays if
+// there is none. So are they while its search indexes can't answer, and those of a replica can.
 // The primary first drains the partition (it queues new requests and answers the others), so no
 // request is aborted.
 //
@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/env.h"
 #include "cluster/data/replicator.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -31,6 +32,10 @@ class PrimaryTransfers {
 
   // Sets whether to transfer all partitions away, or only those that balance or repair requires.
   void give_all(bool gives_all);
+
+  // Weighs how far the log lags (AppendLog::lag_us()). Returns true once this node's disk has been
+  // much slower than the others' for long enough. Call it in each turn.
+  [[nodiscard]] bool judge_log(uint64_t lag_us, Clock& clock);
 
   // Starts draining the partitions that are to be transferred. Call it after Replicator::on_map().
   void check(data::Replicator& replicator, uint64_t now_us);
@@ -64,6 +69,8 @@ class PrimaryTransfers {
   LogIndex balanced_{0};         // the last map version found to be balanced
   std::vector<topology::PrimaryStep> wanted_;   // the transfers chosen at the last check
   std::vector<topology::PrimaryStep> drained_;  // drained transfers, not yet proposed
+  uint64_t slow_log_us_ = 0;  // rises while the log lags alone, and falls otherwise
+  uint64_t judged_us_ = 0;
 };
 
 }  // namespace quoris::member

@@ -500,14 +500,23 @@ void Replication::stay() {
 }
 
 void Replication::note_disk(bool is_well) {
-  if (is_well) return;
+  if (!is_well) decline_for_disk("is failing or full");
+}
+
+void Replication::note_log_lag(uint64_t lag_us) {
+  if (primary_transfers_->judge_log(lag_us, parts_.env.clock))
+    decline_for_disk("is much slower than those of the other nodes");
+}
+
+void Replication::decline_for_disk(std::string_view problem) {
   well_from_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + timing().disk_recovery_us;
   if (std::exchange(is_disk_failing_, true)) return;
   has_disk_failed_ = true;
   has_events_ = true;
   parts_.log.write(LogLevel::warning,
-                   "the disk is failing or full: making healthy replicas the primaries of this "
-                   "node's partitions. Check the disk and its free space");
+                   "the disk {}: making healthy replicas the primaries of this "
+                   "node's partitions. Check the disk and its free space",
+                   problem);
 }
 
 void Replication::run() {

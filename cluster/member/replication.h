@@ -244,6 +244,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Reports whether the disk accepts writes. If it does not, other nodes take over this node's
   // partitions until it has recovered.
   void note_disk(bool is_well);
+  // The same for a log that writers wait for, if the other members' disks are much faster.
+  void note_log_lag(uint64_t lag_us);
 
   // --- notifications -----------------------------------------------------------------------------
   // Sends a notification once, if `node` is reachable. `node` may be this node.
@@ -382,6 +384,7 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool can_move_later(PartitionIndex partition) const;
   // Returns true if a majority is reachable and may still elect a leader. Updates no_majority_us_.
   [[nodiscard]] bool awaits_election(uint64_t now_us);
+  void decline_for_disk(std::string_view problem);
   void hand_over();
   [[nodiscard]] bool awaits_fork() const;
   void renew_sequencer_epoch();

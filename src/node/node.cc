@@ -277,7 +277,8 @@ inline void Node::send_replies() {
 
 bool Node::wants_turn() const {
   const bool has_requests =
-      !modules_.exec.command_batches().is_idle() || replicaof_->wants_turn() ||
+      !modules_.exec.command_batches().is_idle() ||
+      modules_.exec.command_batches().can_resume_writers() || replicaof_->wants_turn() ||
       modules_.exec.search().paused() > 0 || modules_.storage.indexing().wants_turn() ||
       modules_.exec.waiting().has_ready() || (shared_data() != nullptr && shared_data_->has_work());
   return (has_requests && runtime_.gate().allows(GateAction::run_requests)) ||
@@ -359,7 +360,8 @@ void sample_rates(NodeStats& stats, uint64_t requests, uint64_t now_us) {
 void report_fsyncs(Runtime& runtime, const persistence::AppendLog* log) {
   if (log == nullptr) return;
   const persistence::LogFigures figures = log->figures();
-  runtime.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
+  // A primary whose log lags must learn in time that the other logs lag as well.
+  runtime.cluster()->note_syncs(figures.syncs, std::max(figures.last_sync_us, log->lag_us()),
                                 runtime.values().appendfsync == AppendFsync::always);
 }
 

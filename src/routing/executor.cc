@@ -33,6 +33,7 @@
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
+#include "server/storage/pacing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -246,6 +247,26 @@ bool Executor::awaits_memory(size_t bytes) {
   RequestMemory& memory = exec_.request_memory();
   memory.reserve_for_text(bytes);
   return memory.awaits_release(kUsualCopiesMax * bytes + memory.text_peak(bytes));
+}
+
+// Writes wait for the reads of the disk backlog and of the merge, so these must not queue behind
+// the other requests that have no client.
+std::string_view Executor::client_of(std::string_view content) const {
+  constexpr size_t kJournalReadRequestBytesMax = 256;
+  RemoteRequestReader request(content);
+  if (request.kind() == RemoteRequestKind::spool_read) return "merge";
+  if (request.kind() == RemoteRequestKind::journal &&
+      content.size() <= kJournalReadRequestBytesMax) {
+    const auto decoded = decode_fields<JournalRequest>(request.word());
+    if (decoded && decoded->action == JournalRequest::Action::read) return "journal";
+  }
+  return request.address();
+}
+
+bool Executor::awaits_disk() {
+  // A split waits only briefly for the open requests, and admits no new ones.
+  return (writes_await_disk(storage_) || shared_.spools().awaits_merge()) &&
+         runtime_.split_gate() != SplitGate::holding;
 }
 
 bool Executor::awaits_indexing(std::string_view content, bool is_read) {

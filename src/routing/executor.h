@@ -59,9 +59,7 @@ class Executor final : public member::Executor {
 
   [[nodiscard]] bool has_only_read() const override;
 
-  [[nodiscard]] std::string_view client_of(std::string_view content) const override {
-    return RemoteRequestReader(content).address();
-  }
+  [[nodiscard]] std::string_view client_of(std::string_view content) const override;
 
   [[nodiscard]] member::TransactionRunner* transactions() override { return &transactions_; }
 
@@ -86,6 +84,7 @@ class Executor final : public member::Executor {
 
   [[nodiscard]] bool awaits_memory(size_t bytes) override;
   [[nodiscard]] bool awaits_indexing(std::string_view content, bool is_read) override;
+  [[nodiscard]] bool awaits_disk() override;
   void serve_blocked_clients() override;
   [[nodiscard]] bool has_room_for_messages() const override;
   [[nodiscard]] bool holds_messages(PartitionIndex partition) const override;

@@ -94,6 +94,8 @@ void SharedData::run() {
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(runtime_.gate().allows(GateAction::lead) &&
                          !storage_.durability().space().should_hand_over());
+  if (const persistence::AppendLog* const log = storage_.durability().log())
+    replication_.note_log_lag(log->lag_us());
   exec_.waiting().serve();
   replication_.receive();
   replica_memory_.note_applied();

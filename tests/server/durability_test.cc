@@ -684,7 +684,7 @@ TEST_CASE("durability: who overwrites few keys leaves little more than auto-aof-
   uint64_t most = 0;
   for (uint64_t megabytes = 0; megabytes < 150; ++megabytes) {
     for (int i = 0; i < 100; ++i) {
-      machine.at_once(client, {"SET", "k" + std::to_string(i % 10), value});
+      machine.ask(client, {"SET", "k" + std::to_string(i % 10), value});
     }
     client.received();
     machine.advance_ms(ms_per_megabyte);

@@ -35,6 +35,11 @@ class DurableMachine {
     if (life_) life_->node.settings_changed();
   }
 
+  void set_memory_limit(uint64_t mib) {
+    settings_.set_usable_memory(mib << 20);
+    if (life_) life_->node.settings_changed();
+  }
+
   // False if the node refuses.
   bool start() {
     edge_.stopped_with = -1;

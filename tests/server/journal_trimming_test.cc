@@ -38,13 +38,24 @@ TEST_CASE("journal trimming: a reader may be three large writes behind", "[serve
 
 TEST_CASE("journal trimming: the fastest disk sets the pace, unless it is stuck", "[server]") {
   JournalTrimming trimming;
-  CHECK_FALSE(trimming.is_ahead_of_disks(1'000, kLimits));
-  trimming.note_stored(990);
-  trimming.note_stored(900);
-  CHECK_FALSE(trimming.is_ahead_of_disks(1'000, kLimits));
+  CHECK_FALSE(trimming.is_storing(0));
+  trimming.note_stored(990, 1'000, 0);
+  trimming.note_stored(900, 1'000, 0);
+  CHECK_FALSE(trimming.is_ahead_of_disks(1'010, kLimits));
   CHECK(trimming.is_ahead_of_disks(1'050, kLimits));
-  pass_six_seconds(trimming);
-  CHECK_FALSE(trimming.is_ahead_of_disks(1'050, kLimits));
+  // Reading the same bytes again is no progress.
+  trimming.note_stored(990, 1'050, 1'500'000);
+  CHECK(trimming.is_storing(1'999'999));
+  CHECK_FALSE(trimming.is_storing(2'000'000));
+}
+
+TEST_CASE("journal trimming: writers go on while a returning disk catches up", "[server]") {
+  JournalTrimming trimming;
+  trimming.note_stored(860, 1'000, 0);
+  CHECK(trimming.is_ahead_of_disks(1'001, kLimits));
+  trimming.note_stored(900, 1'001, 1);
+  CHECK_FALSE(trimming.is_ahead_of_disks(1'020, kLimits));
+  CHECK(trimming.is_ahead_of_disks(1'021, kLimits));
 }
 
 }  // namespace quoris::server::journal_trimming_test

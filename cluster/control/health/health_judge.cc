@@ -411,6 +411,10 @@ std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map,
   return changes;
 }
 
+uint64_t usual_sync_us(const ClusterMap& map, const HealthReports& reports, NodeNumber member) {
+  return Comparison(map, reports).usual_sync_us(member);
+}
+
 NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to) {
   const auto own = reports.find(from);
   NodeNumber best = topology::kNoNode;

@@ -98,6 +98,10 @@ class HealthJudge {
   uint64_t unsplit_us_ = 0;  // the last round before the split, or else the first round
 };
 
+// Returns the median fsync time of the other members, or 0 if fewer than two of them write.
+[[nodiscard]] uint64_t usual_sync_us(const topology::ClusterMap& map, const HealthReports& reports,
+                                     NodeNumber member);
+
 // Returns the node with the fastest working links to both `from` and `to`, or kNoNode.
 [[nodiscard]] NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to);
 

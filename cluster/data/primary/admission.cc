@@ -38,6 +38,7 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
     return false;
   }
+  if (!request.is_read && context_.executor().awaits_disk()) return false;
   // A round over the spools ends with a change of partition 0, so it waits like a large write.
   const bool is_merge = request.write == member::kKeylessRead &&
                         request.where.partition == PartitionIndex{0} &&
@@ -105,7 +106,8 @@ bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
       led.locks() != nullptr && !QUORIS_PLANTED("transactions: a command in place ignores locks");
   return led.is_led_here() && !is_locked && !follows_hint && deferred_.empty() &&
          has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
-         context_.has_room_for_write(partition, 0) && led.leadership().queue().can_run(write);
+         context_.has_room_for_write(partition, 0) && !context_.executor().awaits_disk() &&
+         led.leadership().queue().can_run(write);
 }
 
 void Admission::serve_deferred() {
@@ -120,7 +122,7 @@ void Admission::serve_deferred() {
         return unanswered - std::min(before, unanswered);
       },
       now_us);
-  excuse_waits_for_indexing();
+  excuse_throttled();
   if (context_.transfers().is_any_active()) excused_us_ = context_.busy().working_us();
   if (excused_us_ != 0 &&
       context_.busy().working_us() < excused_us_ + context_.timeouts().stalled_queue_us())
@@ -133,12 +135,14 @@ void Admission::serve_deferred() {
 }
 
 // A throttled pipeline may take much longer than the request timeout.
-void Admission::excuse_waits_for_indexing() {
+void Admission::excuse_throttled() {
   constexpr uint64_t kNoticesPerTimeout = 8;
   if (QUORIS_PLANTED("search: a request times out while it waits for an index")) return;
   deferred_.excuse(
       [this](NodeNumber /*from*/, const Request& request) {
-        return context_.executor().awaits_indexing(request.content, request.is_read);
+        return (!request.is_read && context_.executor().awaits_disk() &&
+                !QUORIS_PLANTED("pacing: a waiting write times out")) ||
+               context_.executor().awaits_indexing(request.content, request.is_read);
       },
       [this](NodeNumber from, const Request& request) {
         context_.answer(from, {.id = request.id,

@@ -1,8 +1,9 @@
 // Admission: the entry to the partitions that this node leads, for the requests of all nodes.
 //
-// A request goes on to its partition's RequestQueue when there is room for its reply, and waits
-// here until then. A command of this node's own client may instead run in place (directly, without
-// a request) if it would neither wait nor overtake anything.
+// A request goes on to its partition's RequestQueue when there is room for its reply, and a write
+// when the disk has caught up. It waits here until then. A command of this node's own client may
+// instead run in place (directly, without a request) if it would neither wait nor overtake
+// anything.
 // A transaction across partitions goes to the Sequencer's queue. docs/internals/load.md, "Memory".
 #pragma once
 
@@ -68,7 +69,7 @@ class Admission {
   [[nodiscard]] bool is_outdated(const Request& request) const;
   [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
   void drop_earlier_reply(NodeNumber from, const Request& request);
-  void excuse_waits_for_indexing();
+  void excuse_throttled();
   void pass_on(NodeNumber from, Request& request);
 
   Context& context_;

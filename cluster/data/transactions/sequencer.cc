@@ -224,9 +224,9 @@ void Sequencer::report_pending() {
   if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
   const bool has_requests = batch_ || !queue_.waiting().empty();
-  const bool is_delayed =
-      context_.busy().is_any_busy() ||
-      (has_requests && (has_throttled_ || context_.transfers().is_any_active()));
+  const bool is_delayed = context_.busy().is_any_busy() ||
+                          (has_requests && (has_throttled_ || context_.executor().awaits_disk() ||
+                                            context_.transfers().is_any_active()));
   if (std::exchange(runs_, runs) == runs && !is_delayed && !pins_.has_requests()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
@@ -272,6 +272,7 @@ Choice Sequencer::choose(Transaction& transaction) {
   }
   if (transaction.failure) transaction.needs = {};
   if (context_.now_us() < transaction.retry_us) return Choice::wait;
+  if (!transaction.request.is_read && context_.executor().awaits_disk()) return Choice::wait;
   if (context_.executor().awaits_indexing(transaction.request.content,
                                           transaction.request.is_read) &&
       !QUORIS_PLANTED("search: a sequenced writer is not throttled")) {

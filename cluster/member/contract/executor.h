@@ -200,6 +200,10 @@ class Executor {
 
   // Called when the reply of a traced request is sent. `run` is from take_traced().
   virtual void on_answered(uint64_t /*run*/) {}
+
+  // --- slow disks
+  // Returns true if writes have to wait for a working disk.
+  [[nodiscard]] virtual bool awaits_disk() { return false; }
 };
 
 }  // namespace quoris::member

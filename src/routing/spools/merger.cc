@@ -63,6 +63,7 @@ bool SpoolMerger::is_committed() {
 void SpoolMerger::run(uint64_t now_us) {
   if (round_ && round_->open == 0 && !advance(*round_)) round_.reset();
   if (round_ || now_us < due_us_ || !may_merge() || !is_committed()) return;
+  if (storage_.durability().is_log_behind()) return;
   // After a stall, full rounds would push bytes out of memory before anyone has read them.
   if (storage_.journal().is_ahead_of_disks() &&
       !QUORIS_PLANTED("spools: the merge outruns the disk backlog"))

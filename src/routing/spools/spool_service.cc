@@ -44,24 +44,35 @@ void SpoolService::run() {
   if (now < sweep_due_us_) return;
   sweep_due_us_ = now + kSpoolSweepUs;
   std::erase_if(begun_, [now](const Begun& one) { return now > one.until_us; });
+  if (!journal.spools().may_have_full_chunk())
+    merging_until_us_ = now + JournalTrimming::kPatienceUs;
   const bool is_pressed = journal.spools().bytes() > own_share(storage_.limits().spools) / 2;
   if (now >= thorough_due_us_ || is_pressed) {
     thorough_due_us_ = now + kSpoolThoroughSweepUs;
-    sweep(true);
+    sweep(true, now);
   } else if (journal.spools().may_have_full_chunk()) {
-    sweep(false);
+    sweep(false, now);
   }
 }
 
-void SpoolService::sweep(bool is_thorough) {
+bool SpoolService::awaits_merge() const {
+  return paced_bytes_ != SIZE_MAX && storage_.journal().spools().bytes() > paced_bytes_ &&
+         runtime_.values().repl_backlog_disk_size > 0 && now_us() < merging_until_us_;
+}
+
+void SpoolService::sweep(bool is_thorough, uint64_t now) {
   if (!runtime_.gate().allows(GateAction::maintain)) return;
   std::vector<PartitionIndex> led;
   for (uint16_t i = 0; i < runtime_.partitions(); ++i) {
     if (runtime_.replication()->may_maintain(PartitionIndex{i})) led.push_back(PartitionIndex{i});
   }
   store::Spools& spools = storage_.journal().spools();
+  const size_t before = spools.bytes();
   spools.sweep(led, is_thorough, runtime_.data_time_ms());
-  spools.set_limit(limit());
+  const size_t bytes_max = limit();
+  spools.set_limit(bytes_max);
+  paced_bytes_ = bytes_max / 2;
+  if (spools.bytes() < before) merging_until_us_ = now + JournalTrimming::kPatienceUs;
 }
 
 // The node also holds replicas of other primaries' spools.

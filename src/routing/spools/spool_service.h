@@ -29,6 +29,10 @@ class SpoolService {
 
   [[nodiscard]] bool has_work() const { return merger_.has_work(); }
 
+  // Returns true if this node's writers must wait, because its spools are half full and the merge,
+  // which feeds the disk backlog, is making progress.
+  [[nodiscard]] bool awaits_merge() const;
+
   void report_tables(TableSizes& tables) const { tables.add("journal_cuts", begun_.size()); }
 
   // Returns false for a request of another kind.
@@ -66,7 +70,7 @@ class SpoolService {
   [[nodiscard]] std::string serve_read(std::span<const PartitionIndex> partitions,
                                        std::string_view word);
   [[nodiscard]] std::string serve_cut(PartitionIndex partition, std::string_view word);
-  void sweep(bool is_thorough);
+  void sweep(bool is_thorough, uint64_t now);
   [[nodiscard]] size_t own_share(uint64_t bytes) const;
   [[nodiscard]] size_t limit() const;
   [[nodiscard]] std::optional<CutOrder> cut_in(const store::Mutation& mutation) const;
@@ -80,6 +84,8 @@ class SpoolService {
   uint64_t thorough_due_us_ = 0;
   std::deque<Begun> begun_;  // at most MergeHeader::kCutsMax
   std::vector<Kept> kept_;
+  size_t paced_bytes_ = SIZE_MAX;  // writers wait while the spools hold more
+  uint64_t merging_until_us_ = 0;  // when the merge is given up, unless the spools shrink
 };
 
 }  // namespace quoris::server

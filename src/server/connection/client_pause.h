@@ -1,7 +1,7 @@
 // ClientPause: CLIENT PAUSE, which holds back all commands of clients, or only those that write.
 //
 // A session whose command is held back executes nothing until the pause ends. Commands that the
-// write gate holds for another reason wait here too.
+// write gate holds for another reason wait here too, as do a standalone node's writes for its disk.
 // Source: redis.io, "CLIENT PAUSE"; redis-server 7.0.15.
 #pragma once
 
@@ -62,9 +62,15 @@ class ClientPause {
   // Drops a session that is about to be destroyed.
   void forget(const Session& session);
 
-  // True if commands are postponed only for the split, which takes a bounded time.
+  // True if nothing but a slow disk (storage/pacing.h) can have postponed a command.
+  [[nodiscard]] bool holds_only_for_disk() const {
+    return runtime_.cluster() == nullptr && !is_active();
+  }
+
+  // True if commands are postponed only for the split or the disk, which take a bounded time.
   [[nodiscard]] bool is_brief() const {
-    return runtime_.split_gate() == SplitGate::holding && !runtime_.is_paused();
+    return (runtime_.split_gate() == SplitGate::holding && !runtime_.is_paused()) ||
+           holds_only_for_disk();
   }
 
   // Number of sessions whose commands are held back.

@@ -177,7 +177,8 @@ bool Session::on_end() {
 // have left altogether then.
 bool Session::is_through() const {
   return input_ended_ && !progress.is_ready && !awaits_barrier &&
-         !(blocked_ && blocked_->is_for_work);
+         !(blocked_ && blocked_->is_for_work) &&
+         !(postponed_ && connections_.client_pause().holds_only_for_disk());
 }
 
 void Session::on_drained() { over_soft_limit_since_s = 0; }

@@ -12,12 +12,31 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/search/search_calls.h"
+#include "server/runtime/formation_gate.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
+#include "server/storage/pacing.h"
 #include "server/storage/storage.h"
 #include "store/large_value.h"
 
 namespace quoris::server {
+
+namespace {
+
+// Returns true if the command may write now. A command inside MULTI writes only with its EXEC.
+bool writes_at_once(const command::CommandTable& commands, const Planned& planned) {
+  const command::Command* command = planned.command;
+  if (command == nullptr) return false;
+  if (planned.session->in_multi()) {
+    return command->has(command::runs_queue | command::traces) &&
+           (planned.session->transaction()->flags_of_all &
+            (command::write | command::may_replicate)) != 0;
+  }
+  if (runs_at_level(*command, planned.arguments)) command = commands.find(planned.arguments[2]);
+  return command != nullptr && (command->may_change_data() || command->has(command::traces));
+}
+
+}  // namespace
 
 CommandBatches::CommandBatches(Runtime& runtime, Storage& storage, Connections& connections,
                                Exec& exec)
@@ -27,7 +46,13 @@ CommandBatches::CommandBatches(Runtime& runtime, Storage& storage, Connections& 
       exec_(exec),
       ready_(connections.clients().ready()) {}
 
+bool CommandBatches::can_resume_writers() const {
+  const ClientPause& pause = connections_.client_pause();
+  return pause.postponed_count() > 0 && pause.holds_only_for_disk() && !writes_await_disk(storage_);
+}
+
 void CommandBatches::run() {
+  if (can_resume_writers()) connections_.client_pause().retry_postponed();
   share_ns_ = std::clamp<uint64_t>(kTurnNs / (ready_.size() + 1), kShareMinNs, kShareNs);
   while (gather()) execute();
   finish_reading();
@@ -126,6 +151,8 @@ void CommandBatches::execute() {
   Replies& replies = connections_.replies();
   dispatcher.begin_batch();
   const bool has_indexes = storage_.indexing().is_used();
+  // In a cluster, a write waits at its primary instead.
+  const bool is_standalone = runtime_.cluster() == nullptr;
   for (const Planned& planned : batch_) {
     Session& session = *planned.session;
     if (session.closing() || session.is_waiting() || session.progress.ran_ns >= share_ns_)
@@ -138,6 +165,11 @@ void CommandBatches::execute() {
       session.progress.ran_ns = share_ns_;
       session.progress.planned = session.progress.executed;
       dispatcher.begin_batch();  // the next command is not timed with a slice of a build
+      continue;
+    }
+    if (is_standalone && writes_await_disk(storage_) &&
+        writes_at_once(runtime_.commands(), planned)) [[unlikely]] {
+      connections_.client_pause().postpone(session);
       continue;
     }
     const uint64_t began_ns = dispatcher.clock_ns();

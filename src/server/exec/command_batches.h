@@ -32,6 +32,9 @@ class CommandBatches {
   // True if no session has commands to run.
   [[nodiscard]] bool is_idle() const { return ready_.empty(); }
 
+  // True if sessions have waited for the disk, which has now caught up.
+  [[nodiscard]] bool can_resume_writers() const;
+
   // Runs the commands of a turn.
   void run();
 

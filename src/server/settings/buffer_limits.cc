@@ -52,7 +52,7 @@ BufferLimits buffer_limits(const SettingValues& values) {
           .staging = share(32, 8),
           .exports = share(32, 16),
           .log_sync = share(32, 32),
-          .log = spare_memory(values) / 8,
+          .log = std::min(spare_memory(values) / 8, 64 * kMiB),
           .free_pages = share(32, 16),
           .buffers = spare_memory(values) * 2 / 5,
           .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0};

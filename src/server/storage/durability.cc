@@ -37,6 +37,13 @@ constexpr unsigned kTicksMakingRoom = 3;
 // After so much of the log a snapshot may be due. Larger: a fast writer takes more of the disk.
 constexpr uint64_t kLookAfterBytes = uint64_t{8} << 20;
 
+uint64_t ticks_until_stall(const AppendLog& log) {
+  return kTicksSilent + log.large_batch_us() / kUsPerSecond;
+}
+
+// Writers that wait for the log have not run, so no waiting reply may show the stall.
+bool has_stalled(const AppendLog& log) { return log.ticks_behind() > ticks_until_stall(log); }
+
 SyncPolicy policy_of(AppendFsync setting) {
   switch (setting) {
     case AppendFsync::always:
@@ -369,6 +376,18 @@ void Durability::settings_changed() {
   release_acknowledged();
 }
 
+bool Durability::log_fails() const {
+  if (!log_ || !is_wanted_) return false;
+  if (gives_up_ || has_stalled(*log_)) return true;
+  return log_->has_failed() && (ticks_making_room_ == 0 || log_->room() == 0);
+}
+
+// A log that only accompanies a snapshot refuses no write. Its failure ends the snapshot instead.
+bool Durability::is_log_working() const {
+  if (phase_ != Phase::logging) return false;
+  return is_wanted_ ? !log_fails() : !log_->has_failed() && !has_stalled(*log_);
+}
+
 void Durability::update_gate() {
   WriteGate& gate = runtime_.gate();
   gate.set(GateReason::recovering, is_loading());
@@ -384,7 +403,7 @@ std::string Durability::refusal() const {
 
 std::string Durability::disk_problem() const {
   const persistence::LogFigures figures = log_->figures();
-  return figures.failed ? figures.last_error : "the disk is too slow";
+  return figures.failed ? figures.last_error : "the disk has stalled";
 }
 
 // The cached time may be stale, so it only rules a mark out.
@@ -473,7 +492,7 @@ void Durability::look_after_waiting() {
   oldest_seen_ = oldest;
   ticks_waited_ = waits_on ? ticks_waited_ + 1 : 0;
   if (!waits_on || gives_up_ || !log_) return;
-  if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : kTicksSilent)) return;
+  if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : ticks_until_stall(*log_))) return;
   gives_up_ = true;
   update_gate();
   runtime_.log().write(LogLevel::warning,
@@ -623,6 +642,7 @@ void Durability::mark_clean(Position end) {
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   if (ticks_making_room_ > 0) --ticks_making_room_;
+  if (log_) log_->tick();
   note_key_groups();
   update_gate();
   space_->tick();

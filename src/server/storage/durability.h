@@ -81,10 +81,10 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] std::string refusal() const;
 
   // Changes can't be kept as `appendonly` asks for.
-  [[nodiscard]] bool log_fails() const {
-    if (!log_ || !is_wanted_) return false;
-    return gives_up_ || (ticks_making_room_ > 0 ? log_->room() == 0 : !log_->accepts());
-  }
+  [[nodiscard]] bool log_fails() const;
+
+  // Returns true if writers must wait, because the log is behind on a working disk.
+  [[nodiscard]] bool is_log_behind() const { return log_ && log_->is_behind() && is_log_working(); }
 
   // Returns true if more waits for an fsync than the memory budget allows.
   [[nodiscard]] bool is_log_over_budget() const { return log_ && log_->is_over_budget(); }
@@ -227,6 +227,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void watch_small_files();
   void fail_start(const Error& error);
   void release_acknowledged();
+  [[nodiscard]] bool is_log_working() const;
   void look_after_size();
   void look_after_waiting();
   [[nodiscard]] std::string disk_problem() const;

@@ -55,7 +55,7 @@ struct JournalRequest {
   // If set, the request is fenced unless this is Upstream::generation() at the owner.
   std::optional<uint64_t> generation{};
   // reset, follow and append store these in the header if they are set. The floor never goes back.
-  // In a read, a working disk backlog sets the floor to `offset`, and so paces the spools' merge.
+  // In a read, a working disk backlog sets the floor to `offset`, and so paces the writers.
   std::optional<uint64_t> floor{};
   std::optional<DbIndex> database{};  // selected at the new end
   bool is_follower = false;           // the request restarts the time of repl-backlog-ttl

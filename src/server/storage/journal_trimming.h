@@ -3,6 +3,7 @@
 // The journal keeps its last `backlog` bytes. It also keeps what an active reader has yet to read,
 // up to `lag` more bytes. A write of more than half that allowance doesn't count against it, up to
 // three times the largest such write. Otherwise each large value would cause a full copy.
+// Writers wait for the fastest disk backlog, so that it has each byte before memory drops it.
 #pragma once
 
 #include <algorithm>
@@ -21,17 +22,28 @@ class JournalTrimming {
 
   void note_read(uint64_t offset) { lowest_read_ = std::min(lowest_read_, offset); }
 
-  // Notes that a disk backlog has stored the bytes before `offset`.
-  void note_stored(uint64_t offset) {
-    if (offset < stored_) return;
+  // A disk backlog, or the merge that feeds it, is given up after this long without progress.
+  static constexpr uint64_t kPatienceUs = 2'000'000;
+
+  // Notes that a disk backlog has stored the bytes before `offset`. The journal ends at `end`.
+  void note_stored(uint64_t offset, uint64_t end, uint64_t now_us) {
+    const bool is_stuck = offset == stored_ && offset < end && has_disks();
+    if (offset < stored_ || is_stuck) return;
+    // A backlog that returns from far behind catches up at twice the writers' speed.
+    allowed_end_ = is_storing(now_us) ? allowed_end_ + (offset - stored_) / 2 : end;
     stored_ = offset;
-    storing_until_s_ = seconds_ + 2;
+    storing_until_us_ = now_us + kPatienceUs;
   }
 
-  // Returns true if a burst could trim bytes that no disk has yet. Stuck disks don't count.
+  [[nodiscard]] bool has_disks() const { return storing_until_us_ != 0; }
+
+  // Returns true if a burst could trim bytes that no disk has yet.
   [[nodiscard]] bool is_ahead_of_disks(uint64_t end, const Limits& limits) const {
-    return seconds_ < storing_until_s_ && end - stored_ > limits.backlog / 4 + limits.lag / 4;
+    return end > allowed_end_ && end - stored_ > limits.backlog / 4 + limits.lag / 4 + largest_;
   }
+
+  // Returns false if no disk backlog has made progress lately.
+  [[nodiscard]] bool is_storing(uint64_t now_us) const { return now_us < storing_until_us_; }
 
   // Called after `bytes` were appended, which end at `end`.
   void note_append(uint64_t bytes, uint64_t end, const Limits& limits) {
@@ -64,7 +76,8 @@ class JournalTrimming {
   uint64_t earlier_read_ = 0;  // a new owner has not heard from the readers yet
   uint64_t seconds_ = 0;
   uint64_t stored_ = 0;
-  uint64_t storing_until_s_ = 0;
+  uint64_t storing_until_us_ = 0;
+  uint64_t allowed_end_ = 0;  // writers don't wait before this offset
   uint64_t largest_ = 0;
   uint64_t large_bytes_ = 0;
   uint64_t large_end_ = 0;

@@ -8,6 +8,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/random_hex.h"
@@ -146,8 +147,9 @@ void LocalJournal::erase_before(uint64_t offset) {
 }
 
 bool LocalJournal::is_ahead_of_disks() {
-  return runtime_.values().repl_backlog_disk_size > 0 &&
-         trimming_.is_ahead_of_disks(status().end, limits());
+  return trimming_.has_disks() && runtime_.values().repl_backlog_disk_size > 0 &&
+         trimming_.is_ahead_of_disks(status().end, limits()) &&
+         trimming_.is_storing(runtime_.env().clock.monotonic_ns() / kNsPerUs);
 }
 
 // --- requests -----------------------------------------------------------------------------------
@@ -226,7 +228,10 @@ JournalOutcome LocalJournal::read(const JournalRequest& request, JournalAnswer& 
   if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
   if (request.offset < status().first) return JournalOutcome::trimmed;
   trimming_.note_read(request.offset);
-  if (request.floor) trimming_.note_stored(request.offset);
+  if (request.floor) {
+    trimming_.note_stored(request.offset, status().end,
+                          runtime_.env().clock.monotonic_ns() / kNsPerUs);
+  }
   const uint64_t length =
       std::min({request.bytes_max, kJournalReadBytesMax, status().end - request.offset});
   // A replica that lags far behind must not set the reader's pace.

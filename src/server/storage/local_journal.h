@@ -57,11 +57,11 @@ class LocalJournal final : private store::TextListener {
   // deposed primary's, so they count only if the answer confirms them.
   [[nodiscard]] std::string read_unconfirmed(JournalRequest& request);
 
+  // Returns true if the owner should add no more bytes until a disk backlog has caught up.
+  [[nodiscard]] bool is_ahead_of_disks();
+
   // --- at the owner. All REQUIRE: is_owner() -----------------------------------------------------
   [[nodiscard]] JournalAnswer serve(const JournalRequest& request);
-
-  // Returns true if more bytes should wait until a disk backlog has caught up.
-  [[nodiscard]] bool is_ahead_of_disks();
 
   // Trims the bytes before `offset`, although they would fit into the backlog.
   void erase_before(uint64_t offset);

@@ -216,7 +216,10 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
 
 void DiskBacklog::store(uint64_t offset, bool continues, JournalAnswer answer) {
   if (!is_wanted() || now_us() < paused_until_us_) return copy_after(kBacklogGatherUs);
-  const bool is_behind = answer.status.end >= offset + kBacklogCopyBytesMin;
+  // Writers may be waiting, because the owner has counted their bytes from the previous read on.
+  const uint64_t previous = std::exchange(last_read_, offset);
+  const bool is_behind =
+      answer.status.end >= (continues ? std::min(previous, offset) : offset) + kBacklogCopyBytesMin;
   auto make_room = room_for(answer.bytes.size());
   submit({.work =
               [make_room = std::move(make_room), answer = std::move(answer), offset, continues,

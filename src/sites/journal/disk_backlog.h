@@ -1,8 +1,9 @@
 // DiskBacklog: keeps the journal in files, so that followers can resume after a long outage.
 //
 // It runs on a standalone node and on each replica of partition 0, and reads the journal as a
-// follower does. So it sees only committed bytes, and no write ever waits for it. On every node it
-// serves the reads that memory can't: from its own files, or else from another replica's.
+// follower does. So it sees only committed bytes. Writers wait for the fastest one (pacing.h). On
+// every node it serves the reads that memory can't: from its own files, or else from another
+// replica's.
 //
 // The files are a cache. They are removed if they are damaged, can't be continued, or take space
 // that is needed. Memory: one read of the journal, and one per follower.
@@ -108,6 +109,7 @@ class DiskBacklog final : private ExpendableFiles {
   bool is_copying_ = false;
   bool is_removing_ = false;
   bool has_failed_ = false;  // to store the last bytes
+  uint64_t last_read_ = 0;   // the offset of the last bytes
   WeakSelf<DiskBacklog> self_{*this};
 };
 

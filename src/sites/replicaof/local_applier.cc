@@ -14,6 +14,7 @@
 #include "server/exec/link_gate.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
+#include "server/storage/pacing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -46,7 +47,7 @@ void LocalApplier::run(Session* session) {
   const Durability& durability = parts_.storage.durability();
   if (gate.refuses(GateAction::apply_source)) return pause(durability.refusal());
   problem_.clear();
-  if (durability.is_log_over_budget()) return pause_.set(kUsPerMs);
+  if (writes_await_disk(parts_.storage)) return pause_.set(kUsPerMs);
   Exec& exec = parts_.exec;
   exec.dispatcher().begin_batch();
   const uint64_t until_ns = exec.dispatcher().clock_ns() + kNsPerMs;
