@@ -178,15 +178,15 @@ TEST_CASE("data directory: its identity says what may stand in it", "[persistenc
     const auto directory = bench.open();
     REQUIRE((*directory)->mark_running(LogPosition{0}, Awaited::nothing));
     REQUIRE((*directory)->format() == DataFormat::first);
-    REQUIRE(bench.disk().content(path)->starts_with("quoris identity 14\nvalue-format 1\n"));
+    REQUIRE(bench.disk().content(path)->starts_with("quoris identity 15\nvalue-format 1\n"));
     REQUIRE((*directory)->raise_format(DataFormat::streams));
     REQUIRE((*directory)->format() == DataFormat::streams);
-    REQUIRE(bench.disk().content(path)->starts_with("quoris identity 14\nvalue-format 2\n"));
+    REQUIRE(bench.disk().content(path)->starts_with("quoris identity 15\nvalue-format 2\n"));
     REQUIRE((*directory)->raise_format(DataFormat::field_times));
     REQUIRE((*directory)->raise_format(DataFormat::streams));  // never back
     REQUIRE((*directory)->mark_clean(LogPosition{7}));
   }
-  REQUIRE(bench.disk().content(path)->starts_with("quoris identity 14\nvalue-format 3\n"));
+  REQUIRE(bench.disk().content(path)->starts_with("quoris identity 15\nvalue-format 3\n"));
   const auto directory = bench.open();
   REQUIRE((*directory)->format() == DataFormat::field_times);
   REQUIRE((*directory)->identity().clean_end == LogPosition{7});
