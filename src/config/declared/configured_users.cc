@@ -54,6 +54,11 @@ std::string overridden_declaration(std::string_view name, std::string_view hash)
   return fmt::format("deleted {} {}", name, hash);
 }
 
+// The record of lines has this text's tag if ACL LOAD ran while the member declared `hash`.
+std::string outdated_declaration(const topology::Member& member, std::string_view hash) {
+  return fmt::format("loaded {} {}", member.name, hash);
+}
+
 // Returns the tags of the members that declare users, or did since the last adoption.
 std::string user_declarers(const ClusterMap& map, std::string_view earlier) {
   std::string tags;
@@ -84,14 +89,20 @@ enum class UserAgreement : uint8_t { none, running_members, all };
 
 UserAgreement agreement_on(const ClusterMap& map, std::span<const std::string> lines) {
   const auto own = lines.empty() ? std::nullopt : std::optional(hash_of_users(lines));
+  const std::string_view recorded = map.get(kConfiguredLinesSetting).value_or("");
   UserAgreement agreement = UserAgreement::all;
+  // Lines that all their members declared before ACL LOAD must not undo it.
+  bool is_current = !own || QUORIS_PLANTED("users: a member's death undoes ACL LOAD");
   for (const topology::Member& member : map.members) {
-    if (!counts_for_adoption(member) || declared_by(map, member, kUserLinesSetting) == own)
-      continue;
-    if (member.state != topology::MemberState::down) return UserAgreement::none;
-    agreement = UserAgreement::running_members;
+    if (!counts_for_adoption(member)) continue;
+    if (declared_by(map, member, kUserLinesSetting) != own) {
+      if (member.state != topology::MemberState::down) return UserAgreement::none;
+      agreement = UserAgreement::running_members;
+    } else if (own && !access::has_tag(recorded, outdated_declaration(member, *own))) {
+      is_current = true;
+    }
   }
-  return agreement;
+  return is_current ? agreement : UserAgreement::none;
 }
 
 // Returns the changes that make the edit, and then record `users` and `adopted`.
@@ -176,7 +187,14 @@ std::vector<topology::Setting> first_configured_users(const UserConfiguration& o
 std::vector<topology::SetSetting> record_loaded_users(const ClusterMap& map,
                                                       std::span<const std::string> lines,
                                                       bool opens_channels) {
-  const access::ConfiguredUsers users = access::configured_users_of(lines, opens_channels);
+  access::ConfiguredUsers users = access::configured_users_of(lines, opens_channels);
+  const std::string loaded = hash_of_users(lines);
+  for (const topology::Member& member : map.members) {
+    const std::optional<std::string> hash = declared_by(map, member, kUserLinesSetting);
+    if (!hash || *hash == loaded || map.get(kAdoptedUsersSetting) == *hash) continue;
+    access::add_tags(users.lines, access::tag_of(outdated_declaration(member, *hash)),
+                     topology::kSettingValueMax);
+  }
   const std::string declarers = user_declarers(map, map.get(kUserDeclarersSetting).value_or(""));
   return {set_key(kUserDeclarersSetting, declarers), set_key(kConfiguredUsersSetting, users.names),
           set_key(kConfiguredLinesSetting, users.lines)};

@@ -372,6 +372,30 @@ TEST_CASE("declared: only an edit after a deletion adds the user again", "[serve
   CHECK(cluster.users_with("c") == "app");
 }
 
+TEST_CASE("declared: a member's death undoes no ACL LOAD", "[server]") {
+  fails_with("users: a member's death undoes ACL LOAD");
+  const Flags first{{"user", "app on >a"}};
+  const Flags leaked{{"user", "app on >leaked;extra on >leaked"}};
+  DeclaringCluster cluster(first);
+  cluster.start(1, leaked);
+  cluster.start(2, leaked);
+  for (const auto& change : record_loaded_users(cluster.map, users_of(first).lines, false)) {
+    cluster.must(change);
+  }
+  SECTION("neither while it is down, nor when it departs") {
+    cluster.set_state(NodeNumber{3}, MemberState::down);
+    cluster.lead();
+    CHECK(cluster.users_with("leaked").empty());
+    cluster.depart(NodeNumber{3});
+    cluster.lead();
+    CHECK(cluster.users_with("leaked").empty());
+  }
+  SECTION("but a later start with those lines is an edit") {
+    cluster.start(3, leaked);
+    CHECK(cluster.users_with("leaked") == "app extra");
+  }
+}
+
 TEST_CASE("declared: an edit of one user undoes no command about another", "[server]") {
   fails_with("users: an unchanged line undoes a command");
   DeclaringCluster cluster(Flags{{"user", "app on >a;other on >a"}});
