@@ -74,12 +74,14 @@ Result<Identity> read_identity(Disk& disk, const std::string& directory) {
   if (record->get(kAwaited, awaited) && awaited <= raw(Awaited::starting)) {
     identity.awaited = static_cast<Awaited>(awaited);
   }
-  // In format 14, this line was a standalone node's only record of its policy.
-  if (record->find(kDefersFsync) != nullptr) identity.awaited = Awaited::written;
   MarkIdentity mark;
   if (record->get(kEndMarkFile, mark.file_id) && record->get(kEndMarkOrigin, mark.origin)) {
     identity.end_mark = mark;
   }
+  // In format 14, this line was a standalone node's only record of its policy. It stayed, outdated,
+  // when the node became a member. Only members recorded a policy or the mark's file.
+  const bool is_of_member = identity.awaited != Awaited::nothing || identity.end_mark.file_id != 0;
+  if (!is_of_member && record->find(kDefersFsync) != nullptr) identity.awaited = Awaited::written;
   identity.is_unconfirmed = record->find(kUnconfirmed) != nullptr;
   return identity;
 }

@@ -157,6 +157,25 @@ TEST_CASE("data directory: a stopped node's files are unconfirmed unless they st
   CHECK((*bench.open())->last_end() == LastEnd::clean);
 }
 
+TEST_CASE("data directory: a standalone node's policy of format 14 does not apply to a member",
+          "[persistence]") {
+  Bench bench;
+  Identity identity = (*bench.open())->identity();
+  const auto read_policy = [&](Awaited awaited, MarkIdentity mark) {
+    identity.awaited = awaited;
+    identity.end_mark = mark;
+    REQUIRE(write_identity(bench.disk(), kPath, identity));
+    Record record = read_record(bench.disk(), join(kPath, kIdentityName), "identity").value();
+    record.add("defers-fsync", uint64_t{1});
+    REQUIRE(replace_record(bench.disk(), kPath, kIdentityName, "identity", record));
+    return read_identity(bench.disk(), kPath)->awaited;
+  };
+  CHECK(read_policy(Awaited::nothing, {.origin = 1}) == Awaited::written);
+  for (const Awaited awaited : {Awaited::nothing, Awaited::synced, Awaited::starting}) {
+    CHECK(read_policy(awaited, {.file_id = 1, .origin = 1}) == awaited);
+  }
+}
+
 TEST_CASE("data directory: an interrupted start is not a run without a log", "[persistence]") {
   Bench bench;
   CHECK_FALSE((*bench.open())->was_unlogged());
