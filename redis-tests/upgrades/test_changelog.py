@@ -252,6 +252,7 @@ class ShardedWithStandby(ByHand):
         self.call(first, "ACL", "SETUSER", "shop", "on", f">{SECRET}", "~shop:*", "+@read")
         standby = self.site({**settings, "cluster-name": "west", "replicaof": f"{first} 6379"})
         far = standby[0].address
+        self.call(far, "ACL", "SETUSER", "link", "on", f">{SECRET}", *self.LINK_RULES)
         eventually(lambda: self.info(far)["master_link_status"] == "up", "the link is up")
         self.begin(source)
         syncs = self.full_syncs(source)
