@@ -169,7 +169,10 @@ void CommandBatches::execute() {
     }
     if (is_standalone && writes_await_disk(storage_) &&
         writes_at_once(runtime_.commands(), planned)) [[unlikely]] {
-      connections_.client_pause().postpone(session);
+      // A session that has run in this turn is postponed in the next one, behind the others.
+      if (session.progress.executed == 0) connections_.client_pause().postpone(session);
+      session.progress.ran_ns = share_ns_;
+      session.progress.planned = session.progress.executed;
       continue;
     }
     const uint64_t began_ns = dispatcher.clock_ns();

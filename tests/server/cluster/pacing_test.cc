@@ -127,6 +127,21 @@ TEST_CASE("pacing: a bulk load goes at the pace of a slow disk", "[server]") {
   CHECK_THAT(loader.error(), Catch::Equals(""));
 }
 
+TEST_CASE("pacing: a bulk load does not starve another writer", "[server]") {
+  DurableMachine machine;
+  machine.set_memory_limit(kLargeMib);
+  machine.set("appendfsync", "everysec");
+  REQUIRE(machine.start());
+  machine.disk().set_latency_us(1'200'000);
+  Loader loader(machine, 2 * kLoadBytes);
+  load(machine, loader, 500);
+  DurableMachine::Client client = machine.connect();
+  REQUIRE(machine.at_once(client, {"SET", "small", "1"}).empty());
+  for (int i = 0; i < 200 && client.record->received.empty(); ++i) load(machine, loader, 100);
+  CHECK(client.received() == "+OK\r\n");
+  CHECK_FALSE(loader.pump());
+}
+
 TEST_CASE("pacing: writers that wait for a stalled disk get an error", "[server]") {
   DurableMachine machine;
   machine.set("appendfsync", GENERATE("everysec", "no"));
