@@ -6,6 +6,7 @@
 
 #include "base/planted.h"
 #include "cluster/topology/closed_members.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/ring.h"
 
@@ -244,7 +245,9 @@ std::optional<raft::Change> next_voter_change(const topology::ClusterMap& map,
 
 bool is_leader_misplaced(const topology::ClusterMap& map, const raft::Configuration& configuration,
                          const std::vector<VoterFitness>& fitness, NodeNumber leader) {
-  return is_spare_member(map, leader) &&
+  // A degraded successor would transfer the role straight back.
+  const auto is_degraded = [&map](NodeNumber voter) { return topology::is_degraded(map, voter); };
+  return is_spare_member(map, leader) && std::ranges::none_of(configuration.voters, is_degraded) &&
          VoterChooser(map, configuration, fitness, leader).is_leader_misplaced();
 }
 

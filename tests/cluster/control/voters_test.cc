@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <set>
 
+#include "cluster/topology/degraded.h"
 #include "tests/cluster/topology/located_cluster.h"
 #include "tests/fails_with.h"
 
@@ -143,6 +144,19 @@ TEST_CASE("voters: a spare that leads gives way to a replica's node", "[control]
   cluster.settle();
   CHECK(cluster.must_leader_go());
   cluster.set_away(3, true);
+  CHECK_FALSE(cluster.must_leader_go());
+}
+
+TEST_CASE("voters: a spare that leads does not give way to degraded voters", "[control]") {
+  Electorate cluster({.racks = "abcabc", .partitions = 1});
+  cluster.place_replicas({4, 5, 6});
+  cluster.settle();
+  REQUIRE(cluster.must_leader_go());
+  for (const NodeNumber voter : cluster.voters) {
+    if (voter == NodeNumber{1}) continue;
+    const auto mark = topology::mark_degraded(voter, topology::Degradation::slow);
+    cluster.map.put_setting(mark.name, mark.value.value_or(""));
+  }
   CHECK_FALSE(cluster.must_leader_go());
 }
 
