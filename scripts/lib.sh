@@ -37,7 +37,7 @@ pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml pyt
 # The linters are pinned to Debian 12's versions; elsewhere tests/tidy skips them.
 lint_packages=()
 if is_debian_12; then
-  lint_packages=(clang-format-14 clang-tidy-22 flake8 mypy shellcheck eslint node-typescript
+  lint_packages=(clang-format-22 clang-tidy-22 flake8 mypy shellcheck node-typescript
     libhnswlib-dev)
 fi
 fuzz_packages=(clang-22 libclang-rt-22-dev)
@@ -103,6 +103,13 @@ ensure_packages() {
   rm -f "$log"
   say "apt-get could not install: ${missing[*]}"
   return 1
+}
+
+# Installs the ESLint that tests/tidy pins, because Debian's can't parse today's JavaScript.
+install_eslint() {
+  mkdir -p "$root/build/eslint" &&
+    cp "$root"/tests/tidy/package{,-lock}.json "$root/build/eslint" &&
+    npm ci --prefix "$root/build/eslint" --no-audit --no-fund --ignore-scripts
 }
 
 # is_at_least <version> <command>...: judges the first version number that the command prints.

@@ -14,6 +14,8 @@ export CALLS="$root/calls"
 call() { echo "$*" >>"$CALLS" && [[ $* != ${FAILS-} ]]; }
 export -f call
 ensure_packages() { call install "$@"; }
+is_debian_12() { true; }
+install_eslint() { call eslint; }
 configure() { call configure "$@"; }
 cmake() { call cmake "$1"; }
 build_preset() { call build "$@"; }
@@ -96,9 +98,9 @@ class Tiers(unittest.TestCase):
         self.assertRegex(real_time, r"build/asan .* 900 -L real-time -E soak one\|soak two ")
 
     def test_a_failure_of_any_step_fails_ci(self):
-        for step in ("install g++", "peers", "build tidy", "tidy", "build release", "older",
-                     "redis", "build asan hiredis", "build asan test", "ctest*-LE", "ctest*-L ",
-                     "fuzz"):
+        for step in ("install g++", "peers", "eslint", "build tidy", "tidy", "build release",
+                     "older", "redis", "build asan hiredis", "build asan test", "ctest*-LE",
+                     "ctest*-L ", "fuzz"):
             with self.subTest(step=step):
                 status, last_line = self.run_script(".ci/run", fails=step + "*")
                 self.assertEqual(status, 1)

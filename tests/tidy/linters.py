@@ -1,5 +1,6 @@
 """flake8, shellcheck, eslint, mypy and tsc, with their complaints as (path, line, message)."""
 
+import json
 import os
 import re
 import subprocess
@@ -16,7 +17,7 @@ COMPLAINT = re.compile(r"^([^\s:(]+)[:(](\d+)[:,](?:\d+\)?:)? *(.*)$", re.MULTIL
 OPTIONS = {
     "flake8": ["--isolated", "--max-line-length=100"],
     "shellcheck": ["--format=gcc", "--external-sources", "--source-path=SCRIPTDIR"],
-    "eslint": ["--format=unix", "--max-warnings=0"],
+    "eslint": [f"--config={pinned.HERE}/eslint.config.cjs", "--format=json", "--max-warnings=0"],
     "mypy": ["--strict", "--scripts-are-modules", "--follow-imports=silent",
              "--cache-dir=build/mypy"],
     "tsc": ["--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022",
@@ -39,12 +40,21 @@ def exempt_files(root):
         return {line.strip() for line in file if not line.startswith("#")}
 
 
+def parse(output):
+    """(path, line, message) of each complaint, from ESLint's JSON or the others' lines."""
+    if not output.startswith("[{"):
+        return COMPLAINT.findall(output)
+    return [(file["filePath"], each.get("line", 1), f"{each['message']} [{each['ruleId']}]")
+            for file in json.loads(output) for each in file["messages"]]
+
+
 def run_linter(command, files, root, context=()):
     """Findings in `files`; None without files. `context` is read too, but not complained about."""
     if not files:
         return None
-    # Debian's eslint and tsc find their modules there also when node is not Debian's.
-    environment = {**os.environ, "NODE_PATH": "/usr/share/nodejs:/usr/lib/nodejs"}
+    # For ESLint's configuration, and for Debian's tsc under a node that is not Debian's.
+    environment = {**os.environ,
+                   "NODE_PATH": f"{pinned.NODE_MODULES}:/usr/share/nodejs:/usr/lib/nodejs"}
     try:
         done = subprocess.run([*command, *files, *context], cwd=root, env=environment, text=True,
                               capture_output=True, check=False)
@@ -53,7 +63,7 @@ def run_linter(command, files, root, context=()):
     if done.returncode == 0:
         return []
     found = [(os.path.relpath(os.path.join(root, path), root), int(line), message)
-             for path, line, message in COMPLAINT.findall(done.stdout)]
+             for path, line, message in parse(done.stdout)]
     if not found:
         return [(files[0], 1, (done.stdout + done.stderr).strip())]
     return [finding for finding in found if finding[0] not in context]

@@ -1,15 +1,19 @@
-"""Decides whether a linter runs. Findings differ between versions, so only Debian 12's are used."""
+"""Decides whether a linter runs. Findings differ between versions, so each one is pinned."""
 
 import os
 import platform
+import re
+import subprocess
 import unittest
 
+HERE = os.path.dirname(os.path.abspath(__file__))
+NODE_MODULES = os.path.normpath(f"{HERE}/../../build/eslint/node_modules")
 PROGRAMS = {
-    "clang-format": "/usr/bin/clang-format-14",
+    "clang-format": "/usr/bin/clang-format-22",
     "clang-tidy": "/usr/bin/clang-tidy-22",
     "flake8": "/usr/bin/flake8",
     "shellcheck": "/usr/bin/shellcheck",
-    "eslint": "/usr/bin/eslint",
+    "eslint": f"{NODE_MODULES}/.bin/eslint",
     "mypy": "/usr/bin/mypy",
     "tsc": "/usr/bin/tsc",
 }
@@ -35,6 +39,12 @@ def unavailable(linter):
         return None
     reason = f"{PROGRAMS[linter]} is not installed"
     return [("tests/tidy/run", 1, reason)] if os.environ.get("QUORIS_CI") else Skipped(reason)
+
+
+def version(linter):
+    """The linter's version, such as 22.1. A patch release adds no checks."""
+    text = subprocess.check_output([PROGRAMS[linter], "--version"], text=True)
+    return re.search(r"\d+\.\d+", text)[0]
 
 
 def require(*linters):

@@ -9,8 +9,8 @@ import re
 
 COMMITTED = ".ci/clang_tidy_cache.txt"
 CONFIG = ".clang-tidy"
-HEAD = ("# The files that passed clang-tidy, with a hash of their content and of .clang-tidy.\n"
-        "# Every run of clang-tidy updates this cache. A stale entry only costs time.\n")
+HEAD = ("# The files that passed clang-tidy, with a hash of their content, its version and its\n"
+        "# configuration. Only a run of clang-tidy may write here. A stale entry only costs time.\n")
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 
@@ -43,12 +43,12 @@ class Record:
     An exempt file is never recorded. It is read only for the sake of a header that is not exempt.
     """
 
-    def __init__(self, root, build, sources, exempt=frozenset()):
+    def __init__(self, root, build, sources, version, exempt=frozenset()):
         self.root, self.sources, self.exempt = root, sorted(sources), exempt
         self.local = os.path.join(build, os.path.basename(COMMITTED))
         self.passed = read_entries(os.path.join(root, COMMITTED)) | read_entries(self.local)
         self.hashes, self.includes = {}, {}
-        config = read_bytes(root, CONFIG)
+        config = version.encode() + read_bytes(root, CONFIG)
         waiting = list(sources)
         while waiting:
             path = waiting.pop()

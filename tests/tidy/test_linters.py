@@ -1,8 +1,5 @@
 """Each linter finds a planted fault in a new file, and leaves good and exempt files alone."""
 
-import pathlib
-import shutil
-
 import linters
 import pinned
 from scratch_tree import ScratchTreeTest
@@ -21,7 +18,7 @@ FILES = {
     "tests/wrong_type.js": WRONG_TYPE,
     "src/http/page/wrong_type.js": WRONG_TYPE,
     "src/http/page/exempt.js": "function shared(untyped) { return untyped?.a; }\n",
-    "src/http/page/good.js": "function usedElsewhere() { return shared(1); }\n",
+    "src/http/page/good.js": "function usedElsewhere() { return shared(1)?.b ?? 0; }\n",
     linters.EXEMPT: "tests/exempt.py\nsrc/http/page/exempt.js\ngone.py\n",
 }
 
@@ -31,7 +28,6 @@ class Linters(ScratchTreeTest):
         pinned.require(*linters.OPTIONS)
         for path, text in FILES.items():
             self.write(path, text)
-        shutil.copy(pathlib.Path(__file__).parents[2] / ".eslintrc.json", self.root)
         results = dict(linters.run_linters(sorted(FILES), self.root))
         places = {rule: sorted({finding[:2] for finding in found})
                   for rule, found in results.items()}

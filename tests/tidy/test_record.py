@@ -19,8 +19,8 @@ class Record(ScratchTreeTest):
         self.assertEqual(self.due(), SOURCES)
         self.load().note(SOURCES, [])
 
-    def load(self):
-        return record.Record(self.root, self.root, SOURCES)
+    def load(self, version="22.1.0"):
+        return record.Record(self.root, self.root, SOURCES, version)
 
     def due(self):
         return self.load().sources_to_check()
@@ -51,7 +51,7 @@ class Record(ScratchTreeTest):
 
     def test_an_exempt_source_is_read_only_for_a_header_that_is_not(self):
         self.write(".clang-tidy", "Checks: '*'\n")
-        passed = record.Record(self.root, self.root, SOURCES, {"src/a.cc", "src/c.cc"})
+        passed = record.Record(self.root, self.root, SOURCES, "22.1.0", {"src/a.cc", "src/c.cc"})
         self.assertEqual(passed.sources_to_check(), ["src/b.cc", "src/c.cc"])
         passed.note(["src/b.cc", "src/c.cc"], [])
         self.assertEqual(passed.sources_to_check(), [])
@@ -61,6 +61,11 @@ class Record(ScratchTreeTest):
     def test_other_checks_apply_to_every_source(self):
         self.write(".clang-tidy", "Checks: '*'\n")
         self.assertEqual(self.due(), SOURCES)
+
+    def test_another_version_has_passed_nothing(self):
+        self.load().commit()
+        self.assertEqual(self.due(), [])
+        self.assertEqual(self.load("23.1.0").sources_to_check(), SOURCES)
 
     def test_a_file_with_a_finding_stays_due(self):
         self.write(".clang-tidy", "Checks: '*'\n")

@@ -220,7 +220,7 @@ class Tools(ScratchTreeTest):
         result = tools.run_clang_format(["src/a.cc", "src/b.cc"], self.root)
         self.assertEqual({(path, line) for path, line, _ in result}, {("src/a.cc", 3)})
 
-    def tidy(self, folder="src", exempt=(), **sources):
+    def tidy(self, folder="src", exempt=(), older=(), **sources):
         """What clang-tidy finds in sources of these names."""
         pinned.require("clang-tidy")
         self.write(".clang-tidy", "Checks: '-*,readability-identifier-naming,"
@@ -236,7 +236,7 @@ class Tools(ScratchTreeTest):
              for path in paths]))
         self.assertEqual(tools.compiled_sources(self.root, self.root), set(paths))
         return [(path, line) for path, line, _ in
-                tools.run_clang_tidy(paths, self.root, self.root, exempt=exempt)]
+                tools.run_clang_tidy(paths, self.root, self.root, exempt=exempt, older=older)]
 
     def test_clang_tidy_finds_a_bad_name(self):
         self.assertEqual(self.tidy(a="int good_name();\nint BadName();\n"), [("src/a.cc", 2)])
@@ -261,6 +261,12 @@ class Tools(ScratchTreeTest):
                          [("tests/a.cc", 3), ("tests/new.h", 1)])
         self.write("tests/old.h", "unknown_type value;\n")
         self.assertIn(("tests/old.h", 1), self.tidy("tests", {"tests/old.h"}, a=source))
+
+    def test_an_older_file_is_spared_only_the_check_that_is_listed_for_it(self):
+        source = "int %s() {\n  int* p = nullptr;\n  return *p;\n}\n"
+        older = {("src/a.cc", "readability-identifier-naming")}
+        self.assertEqual(self.tidy(older=older, a=source % "OldName", b=source % "NewName"),
+                         [("src/a.cc", 3), ("src/b.cc", 1), ("src/b.cc", 3)])
 
     def test_clang_tidy_fails_when_its_time_is_over(self):
         self.assertEqual(self.tidy(a="int good_name();\n"), [])

@@ -12,6 +12,7 @@ import time
 import pinned
 from linters import TEST_FOLDERS
 
+OLDER = "tests/tidy/older_than_check.txt"
 GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory until the last is done
 # The static analyzer's budget of path nodes for one function. Its default of 225,000 takes most
 # of clang-tidy's time, so only a deep run uses that.
@@ -36,13 +37,24 @@ def complaints(output, root):
                 yield finding
 
 
+def check_of(message):
+    """The name of the check in a message of clang-tidy."""
+    return re.split("[],]", message.rpartition("[")[2])[0]
+
+
+def older_files(root):
+    """The pairs of a file and a check that is newer than the file, and that the file fails."""
+    with open(os.path.join(root, OLDER), encoding="utf-8") as file:
+        return {tuple(line.split()) for line in file if not line.startswith("#")}
+
+
 def run_clang_format(files, root):
     tool = pinned.PROGRAMS["clang-format"]
     if not files:
         return []
     done = subprocess.run([tool, "--dry-run", "-Werror", *files], cwd=root, text=True,
                           capture_output=True, check=False)
-    found = [(path, line, "not as clang-format-14 would have it")
+    found = [(path, line, "not as clang-format-22 would have it")
              for path, line, _ in complaints(done.stderr, root)]
     if done.returncode != 0 and not found:
         found = [("tests/tidy/run", 1, done.stderr.strip())]
@@ -97,13 +109,15 @@ def group_sources(files, flags):
     return groups
 
 
-def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False, exempt=()):
+def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False, exempt=(),
+                   older=()):
     """Findings in the sources `files` and in the headers that they include.
 
     Reading headers takes most of the time, so a group of sources is checked as one file that
     includes them all. "UnifiedSource" in its name makes clang's analyzer look into them.
     `note` gets each finished group and its findings. No group starts after `seconds`.
-    In the files of `exempt`, only compiler errors count.
+    In the files of `exempt`, only compiler errors count. `older` has pairs of a file and a check
+    that does not apply to it.
     """
     tool = pinned.PROGRAMS["clang-tidy"]
     build = os.path.abspath(build)
@@ -131,7 +145,8 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False, e
         # What remains in the unified file are complaints that it includes sources.
         return [(path, line, text) for path, line, text in found
                 if path != os.path.relpath(unified, root)
-                and (path not in exempt or COMPILER_ERROR in text)]
+                and (path not in exempt or COMPILER_ERROR in text)
+                and (path, check_of(text)) not in older]
 
     begin = time.monotonic()
 

@@ -63,7 +63,7 @@ function isBinary(value) {
   if (!value || typeof value.base64 !== "string" || Object.keys(value).length > 1) return false;
   try {
     return (atob(value.base64).match(NON_ASCII) || []).some((sequence) => sequence.length === 1);
-  } catch (notBase64) {
+  } catch {
     return false;
   }
 }
