@@ -332,7 +332,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Acknowledged writes may have been lost with most of their replicas, or in a power cut without `appendfsync always`. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
+            Acknowledged writes may have been lost with most of their replicas, with the end of a log, or in a power cut without `appendfsync always`. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
       - alert: QuorisHealBlocked
         expr: >-
           max by (job) (quoris_condition{name="heal-blocked"})
@@ -556,6 +556,14 @@ groups:
         annotations:
           summary: >-
             The members' passwords have differed for ten minutes. Give all nodes the same `requirepass`, and remove unknown members.
+      - alert: QuorisStandbyUsersDiffer
+        expr: >-
+          max by (job) (quoris_condition{name="standby-users-differ"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The logins of this standby may differ from those of its source. Give the default user the same password at both sites, and allow the link's user `+acl|list`. Create or delete a user at the site that differs.
 
   - name: quoris-metrics
     rules:
