@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
