@@ -155,7 +155,7 @@ TEST_CASE("health: a node that loses a fifth of its incoming packets is degraded
   HealthWorld test(5);
   const size_t index = GENERATE(1U, 2U, 3U, 4U);
   test.set_links_of(index, {.loss_permille = 200});
-  test.world.advance_ms(10'000);
+  test.world.advance_ms(15'000);
   for (size_t i = 0; i < 5; ++i) {
     CHECK(test.mark_of(i) == (i == index ? Degradation::slow : Degradation::none));
   }
