@@ -77,6 +77,7 @@ std::vector<std::string> lines_to_keep(const SettingValues& values, std::string_
   const access::RuleContext closed = configured_context(false);
   const access::RuleContext open = configured_context(true);
   std::vector<std::string> lines;
+  lines.reserve(values.user_lines.size());
   for (const std::vector<std::string>& words : values.user_lines) {
     lines.push_back(
         line_without_implied_channels(user_of_words(words, closed), user_of_words(words, open)));

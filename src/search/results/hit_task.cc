@@ -152,7 +152,7 @@ class HitTask final : public PartTask, private ChangeWatch::Listener {
     ranked.version = raw(reader.document().version());
     ranked.seen = &seen_.back();
     std::push_heap(heap_.begin(), heap_.end());
-    context_.row.steps += 4 * std::bit_width(heap_.size());
+    context_.row.steps += 4 * static_cast<size_t>(std::bit_width(heap_.size()));
     charge_memory();
   }
 

@@ -15,8 +15,8 @@ TEST_CASE("slow disks: batches and writes at ALL wait for them", "[sim][stories]
     for (uint8_t node = 0; node < kRoles; ++node) cluster.set_disk_latency(Role{node}, fsync_us);
     Connection& client = cluster.connect();
     Connection& sequencer = cluster.connect(kSequencer);
-    // The nodes measure their disks during the first writes.
-    for (int i = 0; i < 3; ++i) client.ask("SET x 0");
+    // All nodes of the transaction measure their disks during the first writes.
+    for (int i = 0; i < 3; ++i) client.ask("MSET x 0 y 0");
     const int aborts = sequencer.info_field("transaction_aborts");
     client.expect("CONSISTENCY WRITE ALL", "OK");
     for (int i = 1; i <= 3; ++i) {

@@ -245,7 +245,9 @@ TEST_CASE("spools: a follower continues across the split", "[sim][stories]") {
 }
 
 TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stories]") {
-  Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+  // Without a disk backlog, writers don't wait for the merge.
+  Followed site({.settings = {{"replication-buffer-limit", "1mb"}, {"repl-backlog-disk-size", "0"}},
+                 .has_large_items = true});
   site.delay_answers(300);
   site.cluster.run(150);
   for (int i = 0; i < 42; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
@@ -254,6 +256,18 @@ TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stor
   site.await_pings(2);
   CHECK(site.follower.full_copies() == 2);
   CHECK(site.follower.data()->run(std::vector<std::string>{"GET", "x"}).text == "last");
+}
+
+TEST_CASE("spools: a slow merge paces the writers, and costs no full copy", "[sim][stories]") {
+  tell("pacing: writers outrun the merge", [] {
+    Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+    site.delay_answers(300);
+    site.cluster.run(150);
+    for (int i = 0; i < 42; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
+    site.delay_answers(1);
+    site.cluster.run(1'000);
+    return site.gets(std::string(42, 'v'));
+  });
 }
 
 TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim][stories]") {

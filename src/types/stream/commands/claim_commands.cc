@@ -108,7 +108,7 @@ std::string parse_claim_option(DataContext& context, size_t& at, ClaimOptions& o
       options.delivered_ms = static_cast<int64_t>(static_cast<uint64_t>(context.now_ms()) -
                                                   static_cast<uint64_t>(*number));
     } else if (is(word, "TIME")) {
-      options.delivered_ms = *number;
+      options.delivered_ms = number;
     } else {
       options.deliveries.reset();
       if (*number >= 0) options.deliveries = static_cast<uint64_t>(*number);
