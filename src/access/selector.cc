@@ -135,6 +135,7 @@ std::string Selector::key_rules() const {
 std::string Selector::channel_rules() const {
   if (has_all_channels_) return "&*";
   std::vector<std::string> rules;
+  rules.reserve(channels_.size());
   for (const std::string& pattern : channels_) rules.push_back("&" + pattern);
   return join_strings(rules, " ");
 }

@@ -36,7 +36,7 @@ constexpr int kProbeAnswersPerTurn = 16;
 
 // Containers that share a network namespace, as in a pod, may all have a node with PID 1.
 std::string probe_name_prefix() {
-  struct stat pid_namespace {};
+  struct stat pid_namespace{};
 
   const bool is_known = stat("/proc/self/ns/pid", &pid_namespace) == 0;
   return fmt::format("quoris-probe/{}/", is_known ? pid_namespace.st_ino : 0);

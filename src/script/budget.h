@@ -94,6 +94,7 @@ class ScriptBuffer {
 
   void append(char byte) {
     reserve(1);
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a failed reserve() raises a Lua error
     data_[size_++] = byte;
     meter_.spend(1);
   }

@@ -48,6 +48,7 @@ void Forming::add_merge(std::vector<topology::MapChange>& changes) {
   // While the keys are being merged, each node logs whom it waits for (src/routing).
   if (step.awaited.empty() || context_.map.shares_data()) return;
   std::vector<std::string_view> names;
+  names.reserve(step.awaited.size());
   for (const NodeNumber node : step.awaited) names.push_back(context_.map.find(node)->name);
   const std::string line = fmt::format(
       "cluster: the upgrade from a build without replication is not finished: until all members "

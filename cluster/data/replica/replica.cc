@@ -619,6 +619,7 @@ void Replica::note_repaired() {
 
 bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
   if (!awaits(message.where.epoch, message.request) || installation_ != nullptr) return false;
+  // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): the same line tests the pointer
   const uint64_t count = resync_ != nullptr ? resync_->count : state_.position.count;
   const bool is_complete =
       resync_ == nullptr ||

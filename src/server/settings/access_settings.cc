@@ -44,6 +44,7 @@ std::string format_users(const SettingValues& values) {
 
 std::vector<std::string> user_lines(const SettingValues& values) {
   std::vector<std::string> lines;
+  lines.reserve(values.user_lines.size());
   for (const auto& words : values.user_lines) lines.push_back(line_of_words(words));
   return lines;
 }
@@ -79,6 +80,7 @@ std::string format_renamed(const SettingValues& values) {
 
 std::vector<std::string> renamed_lines(const SettingValues& values) {
   std::vector<std::string> lines;
+  lines.reserve(values.renamed_commands.size());
   for (const auto& [name, other] : values.renamed_commands) {
     lines.push_back(shown_word(name) + " " + shown_word(other));
   }

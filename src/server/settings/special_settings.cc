@@ -106,6 +106,7 @@ std::string format_save(const SettingValues& values) {
 std::vector<std::string> save_lines(const SettingValues& values) {
   if (values.save.empty()) return quoted_if_empty({});
   std::vector<std::string> lines;
+  lines.reserve(values.save.size());
   for (const SavePoint& point : values.save) {
     lines.push_back(fmt::format("{} {}", point.seconds, point.changes));
   }

@@ -35,6 +35,7 @@ class Shared {
   }
 
   ~Shared() {
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDelete): it does not follow reference counts
     if (target_ != nullptr && --target_->references == 0) T::destroy(target_);
   }
 
