@@ -53,6 +53,7 @@ std::string function_head_name(std::string_view library) {
 std::vector<std::string> function_piece_names(std::string_view code) {
   std::vector<std::string> names;
   const std::string mark = mark_of(code);
+  names.reserve(pieces_of(code));
   for (size_t i = 0; i < pieces_of(code); ++i) names.push_back(piece_name(mark, i));
   return names;
 }

@@ -17,10 +17,11 @@ GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory unti
 # The static analyzer's budget of path nodes for one function. Its default of 225,000 takes most
 # of clang-tidy's time, so only a deep run uses that.
 QUICK_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
-# The analyzer does not know that a failed REQUIRE ends a test, and the sanitizers watch every path
-# that a test takes. Without the analyzer, -Werror would apply to clang's own warnings.
-TEST_OPTIONS = ["--checks=-clang-analyzer-*", "--header-filter=.*", "--extra-arg=-Wno-error",
-                "--extra-arg=-DQUORIS_PLANTED_BUGS"]
+# The analyzer and the check of optionals don't know that a failed REQUIRE ends a test, and the
+# sanitizers watch every path that a test takes. Without the analyzer, -Werror would apply to
+# clang's own warnings.
+TEST_OPTIONS = ["--checks=-clang-analyzer-*,-bugprone-unchecked-optional-access",
+                "--header-filter=.*", "--extra-arg=-Wno-error", "--extra-arg=-DQUORIS_PLANTED_BUGS"]
 COMPILER_ERROR = "[clang-diagnostic-error"
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")
 

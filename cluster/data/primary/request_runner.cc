@@ -340,7 +340,7 @@ void RequestRunner::send_held_changes(const Results* results) {
   for (size_t i = 0; i < held.ends.size(); begin = held.ends[i++]) {
     const bool is_last = i + 1 == held.ends.size();
     send_change(count() + i + 1 - held.ends.size(), batches.substr(begin, held.ends[i] - begin),
-                held.large.contains(i) ? std::move(held.large.extract(i).mapped()) : nullptr,
+                held.large.contains(i) ? held.large.extract(i).mapped() : nullptr,
                 is_last || !partial ? results : &*partial);
   }
   held.ends.clear();

@@ -77,6 +77,7 @@ void ValueCache::trim(size_t bytes_max, uint64_t now_us) {
   });
   if (used_us_.size() > kCachedValuesMax || memory() > bytes_max) {
     std::vector<std::pair<uint64_t, Name>> by_age;
+    by_age.reserve(used_us_.size());
     for (const auto& [name, used_us] : used_us_) by_age.emplace_back(used_us, name);
     std::ranges::sort(by_age);
     for (const auto& [used_us, name] : by_age) {

@@ -39,6 +39,7 @@ class BankScenario final : public ClientScenario {
 
   void audit() override {
     std::vector<Words> reads;
+    reads.reserve(banks_.size());
     for (const auto& [round, bank] : banks_) reads.push_back(read_of(bank));
     read_at_end(reads, [this](const Replies& replies) {
       auto reply = replies.begin();

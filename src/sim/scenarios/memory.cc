@@ -82,7 +82,7 @@ class MemoryScenario final : public Scenario {
   }
 
   [[nodiscard]] bool may_have_lost(std::string_view key) {
-    return context().losses.excuses(key, *stored_us_);
+    return context().losses.excuses(key, stored_us_);
   }
 
   [[nodiscard]] bool is_limit_lifted() {

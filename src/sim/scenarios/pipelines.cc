@@ -39,6 +39,7 @@ class PipelinesScenario final : public ClientScenario {
 
   void audit() override {
     std::vector<Words> reads;
+    reads.reserve(groups_.size());
     for (const auto& [name, group] : groups_) reads.push_back(group.read_all());
     read_at_end(reads, [this](const Replies& replies) {
       auto reply = replies.begin();
@@ -203,6 +204,7 @@ class PipelinesScenario final : public ClientScenario {
   [[nodiscard]] static std::vector<AppendHistory::Read> logs_in(const Reply& mget) {
     const std::vector<resp::Value>& items = mget.value.items;
     std::vector<AppendHistory::Read> reads;
+    reads.reserve(kLogs);
     for (size_t log = 0; log < kLogs; ++log) {
       reads.push_back({.log = log, .content = log < items.size() ? items[log].text : "missing"});
     }

@@ -145,6 +145,7 @@ class Restorer {
     if (Status enough = has_moment ? ok() : check_enough_members(); !enough) return enough;
     for (size_t i = 0; i < backups_.size(); ++i) {
       std::vector<bool> partitions;
+      partitions.reserve(cut_.sources.size());
       for (const auto& source : cut_.sources) partitions.push_back(source == i);
       const auto chosen = static_cast<uint64_t>(std::ranges::count(partitions, true));
       if (chosen == 0) continue;
@@ -156,6 +157,7 @@ class Restorer {
 
   [[nodiscard]] std::vector<std::vector<data::ReplicaState>> replica_states() const {
     std::vector<std::vector<data::ReplicaState>> states;
+    states.reserve(backups_.size());
     for (const auto& backup : backups_) states.push_back(backup->replicas());
     return states;
   }
@@ -163,6 +165,7 @@ class Restorer {
   [[nodiscard]] std::optional<Cut> find_cut() const {
     const std::vector<std::vector<data::ReplicaState>> states = replica_states();
     std::vector<const TransactionHistory*> histories;
+    histories.reserve(backups_.size());
     for (const auto& backup : backups_) histories.push_back(&backup->history());
     const Directories directories{
         .states = states, .histories = histories, .late_prepares = rewound_.late_prepares};

@@ -66,6 +66,7 @@ class JournalOrder final : public ClientScenario {
     const size_t id = writes_.size();
     writes_.push_back({.pushes = client.rng().chance(300) ? 3U : 1U, .previous = previous});
     std::vector<Words> commands;
+    commands.reserve(writes_[id].pushes);
     for (size_t i = 0; i < writes_[id].pushes; ++i) {
       commands.push_back({"RPUSH", key_of(client.rng().below(kLists)), std::to_string(id)});
     }
