@@ -19,7 +19,7 @@
 #include "base/result.h"
 
 namespace spdlog {
-class logger;
+class logger;  // NOLINT(readability-identifier-naming): spdlog's name
 }  // namespace spdlog
 
 namespace quoris::net {

@@ -19,8 +19,9 @@ GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory unti
 QUICK_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 # The analyzer and the check of optionals don't know that a failed REQUIRE ends a test, and the
 # sanitizers watch every path that a test takes. Without the analyzer, -Werror would apply to
-# clang's own warnings.
-TEST_OPTIONS = ["--checks=-clang-analyzer-*,-bugprone-unchecked-optional-access",
+# clang's own warnings. Tests seed their random numbers with constants on purpose.
+TEST_OPTIONS = ["--checks=-clang-analyzer-*,-bugprone-unchecked-optional-access,"
+                "-bugprone-random-generator-seed",
                 "--header-filter=.*", "--extra-arg=-Wno-error", "--extra-arg=-DQUORIS_PLANTED_BUGS"]
 COMPILER_ERROR = "[clang-diagnostic-error"
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")

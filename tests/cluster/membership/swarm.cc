@@ -174,6 +174,7 @@ bool Swarm::all_well() {
 
 std::vector<MemberSpec> Swarm::map() const {
   std::vector<MemberSpec> members;
+  members.reserve(nodes_.size());
   for (const Node& node : nodes_) members.push_back({.number = node.number, .boot = node.boot});
   return members;
 }

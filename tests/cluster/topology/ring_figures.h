@@ -80,6 +80,7 @@ inline Peaks peaks_of(const ClusterMap& map) {
   const std::vector<uint64_t> shares = shares_of(map);
   const std::vector<Holding> all = holdings(map);
   std::vector<Claim> claims;
+  claims.reserve(all.size());
   for (size_t i = 0; i < all.size(); ++i) {
     claims.push_back({.weight = map.members[i].weight, .low = 0, .high = shares[i]});
   }
