@@ -10,7 +10,7 @@ import re
 COMMITTED = ".ci/clang_tidy_cache.txt"
 CONFIG = ".clang-tidy"
 HEAD = ("# The files that passed clang-tidy, with a hash of their content, its version and its\n"
-        "# configuration. Only a run of clang-tidy may write here. A stale entry only costs time.\n")
+        "# configuration. Only clang-tidy's runs write here. A stale entry only costs time.\n")
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 
