@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint8_t kPathHash = 23;  // of Valkey 9.2
 constexpr uint8_t kArray = 28;     // of Redis 8.8
-// Of Redis 8.12.
+// Redis 8.12 added these types.
 constexpr uint8_t kCompressedBitmap = 33;
 constexpr uint8_t kTimedSetListpack = 34;
 constexpr uint8_t kTimedSet = 35;
