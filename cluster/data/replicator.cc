@@ -24,6 +24,20 @@ namespace {
 // While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 4;
 
+// The answer to a read never waits for memory, because refusing it loses nothing.
+ItemAssembler::Verdict check_payload(member::Executor& executor, Coordinator& coordinator,
+                                     const ItemAssembler::Arrival& arrival) {
+  const auto& [id, head, bytes, is_overdue] = arrival;
+  if (!id) return {.stand_in = executor.check_arrival(head, bytes)};
+  const std::string* const content = coordinator.content_of(*id);
+  const std::string_view request = content != nullptr ? *content : std::string_view();
+  if (coordinator.is_open_write(*id) &&
+      !executor.make_room_for_answer(request, bytes, is_overdue) && !is_overdue) {
+    return {.waits = true};
+  }
+  return {.stand_in = executor.check_answer(request, head, bytes)};
+}
+
 }  // namespace
 
 Replicator::Replicator(const Parts& parts, uint16_t capacity)
@@ -48,13 +62,9 @@ Replicator::Replicator(const Parts& parts, uint16_t capacity)
         return raw(where.partition) >= count() ||
                at(where.partition).replica().admits_change(from, where.epoch, bytes);
       });
-  context_.peers().check_large_payloads(
-      [this](std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes) {
-        if (!answered_id) return context_.executor().check_arrival(head, bytes);
-        const std::string* const request = coordinator_.content_of(*answered_id);
-        return context_.executor().check_answer(request != nullptr ? *request : std::string_view(),
-                                                head, bytes);
-      });
+  context_.peers().check_large_payloads([this](const ItemAssembler::Arrival& arrival) {
+    return check_payload(context_.executor(), coordinator_, arrival);
+  });
   parts.outbox.add_listener(*this);
 }
 

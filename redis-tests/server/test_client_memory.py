@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import json
 import unittest
 
 from support.cluster import ClusterTest
@@ -217,6 +218,30 @@ class ThreeNodes(Checks, ClusterTest):
         self.assertEqual(len(subscribers[-1].read().value[2].value), 26 * MIB)
         self.expect(replica, "disconnected", "subscribe")
         self.expect(primary, "refused", "publish")
+
+    def test_a_pop_that_is_too_large_for_the_node_of_the_client_keeps_its_element(self):
+        cluster = self.cluster(3, "--memory-limit", "1gb", "--partitions", "1")
+        spare = cluster.add("--memory-limit", "64mb")
+        spare.begin()
+        cluster.wait_agreed(4)
+        primary = cluster.primary_first("jobs")[0]
+        primary.call("RPUSH", "jobs", bytes(30 * MIB), bytes(10 * MIB))
+        wait_until(lambda: all(node["memory"]
+                               for node in json.loads(primary.call("STATUS"))["nodes"]),
+                   "gossip has brought each node's memory")
+        client = self.connect(spare)
+        self.assertRegex(client.raw("LPOP", "jobs"), b"^-OOM")
+        self.assertEqual(len(client.call("RPOP", "jobs")), 10 * MIB)
+        self.assertEqual(client.call("LLEN", "jobs"), 1)
+
+    def test_smaller_unread_replies_give_way_to_that_of_a_pop(self):
+        replica = self.start()[1]
+        client = self.connect(replica, "SET", "page", PAGE)
+        client.call("RPUSH", "jobs", bytes(15 * MIB))
+        for _ in range(12):
+            self.connect(replica).send_raw(encode(("GET", "page")) * 65)
+            client.call("GET", "page")
+        self.assertEqual(len(client.call("LPOP", "jobs")), 15 * MIB)
 
     def test_a_large_read_needs_no_memory_for_forwarding_at_the_primary(self):
         primary = self.connect(self.start()[0])

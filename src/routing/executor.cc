@@ -22,6 +22,7 @@
 #include "routing/shared_data.h"
 #include "routing/spools/spool_service.h"
 #include "routing/tracing/tracer.h"
+#include "server/connection/client_memory.h"
 #include "server/exec/debug_object.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
@@ -240,6 +241,20 @@ void Executor::execute(PartitionIndex partition, std::string_view content, std::
   const std::optional<std::string> stand_in = incoming_.check_decoding(content, false);
   execute_admitted(partition, stand_in ? *stand_in : content, reply);
   std::vector<std::string_view>().swap(arguments_);
+}
+
+bool Executor::make_room_for_answer(std::string_view request, uint64_t bytes, bool is_overdue) {
+  const uint64_t peak = peak_of_answer(request, bytes);
+  MemoryBudget& budget = storage_.budget();
+  if (peak == 0 || budget.free_garbage_for(peak) ||
+      QUORIS_PLANTED("memory: the reply to a write does not wait for room")) {
+    return true;
+  }
+  if (is_overdue)
+    return budget.take(peak, {.priority = MemoryPriority::protected_client, .held = kNoHeapLimit});
+  const uint64_t passing = exec_.client_memory().total() + runtime_.host().send_queue_bytes() +
+                           storage_.durability().memory() + budget.promised();
+  return budget.shortage(peak) > passing;
 }
 
 bool Executor::awaits_memory(size_t bytes) {

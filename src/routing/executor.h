@@ -82,6 +82,8 @@ class Executor final : public member::Executor {
     return incoming_.check_decoding(content, true);
   }
 
+  [[nodiscard]] bool make_room_for_answer(std::string_view request, uint64_t bytes,
+                                          bool is_overdue) override;
   [[nodiscard]] bool awaits_memory(size_t bytes) override;
   [[nodiscard]] bool awaits_indexing(std::string_view content, bool is_read) override;
   [[nodiscard]] bool awaits_disk() override;

@@ -9,6 +9,7 @@
 #include "server/connection/client_memory.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
+#include "server/exec/forwarded_replies.h"
 
 namespace quoris::server {
 namespace {
@@ -38,6 +39,14 @@ std::optional<std::string> stand_in_answer(std::string_view request, std::string
 }
 
 }  // namespace
+
+uint64_t peak_of_answer(std::string_view request, uint64_t bytes) {
+  const RemoteRequestKind kind = RemoteRequestReader(request).kind();
+  const bool is_wrapped =
+      kind == RemoteRequestKind::transaction || kind == RemoteRequestKind::blocking;
+  return is_wrapped || kind == RemoteRequestKind::command ? peak_at_coordinator(bytes, is_wrapped)
+                                                          : 0;
+}
 
 bool take_reply_memory(Exec& exec, uint64_t bytes) {
   return bytes <= RequestMemory::kAlwaysAdmitted ||

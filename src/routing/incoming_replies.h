@@ -22,6 +22,10 @@ class Exec;
                                                                std::string_view head,
                                                                uint64_t bytes);
 
+// Returns the memory that an answer of this size takes on its way to the client's output, or 0 if
+// it need not ask.
+[[nodiscard]] uint64_t peak_of_answer(std::string_view request, uint64_t bytes);
+
 [[nodiscard]] bool take_reply_memory(Exec& exec, uint64_t bytes);
 
 // Returns the RESP error that replaces a reply.

@@ -130,6 +130,11 @@ std::string* Coordinator::content_of(uint64_t id) {
   return request == nullptr ? nullptr : &request->command.content;
 }
 
+bool Coordinator::is_open_write(uint64_t id) {
+  const OpenRequest* const request = lanes_.find(id);
+  return request != nullptr && !request->command.is_read;
+}
+
 Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t connection,
                                          Epoch epoch) const {
   const Lane* const lane = lanes_.find(partition, connection);

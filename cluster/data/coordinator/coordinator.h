@@ -104,6 +104,7 @@ class Coordinator {
   void send_large_requests();
   // Returns the content of an open request, or null.
   [[nodiscard]] std::string* content_of(uint64_t id);
+  [[nodiscard]] bool is_open_write(uint64_t id);
 
   enum class Order : uint8_t {
     first,    // the connection has no open request in the partition

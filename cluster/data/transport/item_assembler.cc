@@ -8,6 +8,7 @@
 
 #include "base/large_bytes.h"
 #include "base/varint.h"
+#include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
 
@@ -15,6 +16,10 @@ namespace {
 
 // A larger payload grows as it arrives, so a damaged size cannot reserve any amount of memory.
 constexpr uint64_t kReservedPayloadMax = uint64_t{1} << 30;
+
+// An answer waits this long for memory. A longer wait disconnects fewer slow readers, but the
+// sender's changes wait too, and after `ack_timeout_us` this node would count as stalled.
+constexpr uint64_t kAnswerWaitUs = 750'000;
 
 constexpr size_t kNumbersBeforeContent = 7;  // in a request, and in no other message
 
@@ -52,6 +57,15 @@ std::optional<PartitionEpoch> destination_of_change(std::string_view head) {
   return is_change && reader.get(where) ? std::optional(where) : std::nullopt;
 }
 
+// Returns nothing unless the item that begins with `head` is an answer.
+std::optional<uint64_t> answered_id_in(std::string_view head) {
+  FieldReader reader(head);
+  uint64_t ordinal = 0;
+  uint64_t id = 0;
+  const bool is_answer = reader.get(ordinal) && ordinal == ordinal_of<Answer>() && reader.get(id);
+  return is_answer ? std::optional(id) : std::nullopt;
+}
+
 }  // namespace
 
 void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
@@ -61,11 +75,8 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   size_t left = get_varint(at, end, number) ? numbers_before_payload(number) : 0;
   if (left == 0) return;
   const bool is_request = left == kNumbersBeforeContent;
-  const bool is_answer = number == ordinal_of<Answer>();
-  std::optional<uint64_t> answered_id;
   for (; left > 0; --left) {
     if (!get_varint(at, end, number)) return;
-    if (is_answer && !answered_id) answered_id = number;
   }
   const std::string_view head(part.data(), at);
   if (!get_varint(at, end, number)) return;
@@ -73,9 +84,25 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   missing_ = number;
   const std::optional<PartitionEpoch> where = destination_of_change(head);
   is_discarded_ = where && filter && !filter(*where, missing_);
-  if ((is_request || is_answer) && check_) stand_in_ = check_(answered_id, {at, end}, missing_);
-  if (!is_discarded_ && !stand_in_) payload_.reserve(std::min(missing_, kReservedPayloadMax));
   part = {at, end};
+  const Arrival arrival{.answered_id = answered_id_in(head), .head = part, .bytes = missing_};
+  take_verdict((is_request || arrival.answered_id) && check_ ? check_(arrival) : Verdict());
+}
+
+void ItemAssembler::take_verdict(Verdict verdict) {
+  is_waiting_ = verdict.waits;
+  stand_in_ = std::move(verdict.stand_in);
+  if (is_waiting_ || is_discarded_ || stand_in_) return;
+  payload_.reserve(std::min(payload_.size() + missing_, kReservedPayloadMax));
+}
+
+bool ItemAssembler::awaits_memory() {
+  if (!is_waiting_) return false;
+  take_verdict(check_({.answered_id = answered_id_in(item_),
+                       .head = payload_,
+                       .bytes = payload_.size() + missing_,
+                       .is_overdue = waited_ticks_ >= member::ticks_in(kAnswerWaitUs)}));
+  return is_waiting_;
 }
 
 void ItemAssembler::add(std::string_view part, bool separates_payload, const ChangeFilter& filter) {
@@ -92,7 +119,8 @@ void ItemAssembler::clear() {
   std::string().swap(item_);
   std::string().swap(payload_);
   missing_ = 0;
-  is_discarded_ = false;
+  is_discarded_ = is_waiting_ = false;
+  waited_ticks_ = 0;
 }
 
 void ItemAssembler::move_payload_to(Item& message) {

@@ -34,11 +34,29 @@ class ItemAssembler {
   // The encoded item, with an empty string in place of a separated payload.
   [[nodiscard]] std::string_view item() const { return item_; }
 
-  // Sees the payload of a request or answer begin, and may return a replacement for it.
-  using PayloadCheck = std::function<std::optional<std::string>(
-      std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes)>;
+  // The beginning of a request or an answer.
+  struct Arrival {
+    std::optional<uint64_t> answered_id;
+    std::string_view head;
+    uint64_t bytes = 0;
+    bool is_overdue = false;  // it may not wait any longer
+  };
+
+  struct Verdict {
+    bool waits = false;  // for memory; only an answer may
+    std::optional<std::string> stand_in = {};
+  };
+
+  using PayloadCheck = std::function<Verdict(const Arrival& arrival)>;
 
   void check_payloads(PayloadCheck check) { check_ = std::move(check); }
+
+  // Checks a waiting answer again. Returns true if its further parts still have to wait.
+  [[nodiscard]] bool awaits_memory();
+
+  void tick() {
+    if (is_waiting_) ++waited_ticks_;
+  }
 
   // Completes the message that was decoded from item().
   void move_payload_to(Item& message);
@@ -48,6 +66,7 @@ class ItemAssembler {
  private:
   // Takes the fields before the payload from the first part.
   void begin(std::string_view& part, const ChangeFilter& filter);
+  void take_verdict(Verdict verdict);
 
   PayloadCheck check_;
   std::optional<std::string> stand_in_;  // if set, the payload is dropped as it arrives
@@ -55,6 +74,8 @@ class ItemAssembler {
   std::string payload_;
   uint64_t missing_ = 0;  // bytes of the payload
   bool is_discarded_ = false;
+  bool is_waiting_ = false;
+  uint32_t waited_ticks_ = 0;
 };
 
 }  // namespace quoris::data

@@ -50,10 +50,9 @@ Peers::Peer& Peers::create(NodeNumber node) {
       [this, node](PartitionEpoch where, uint64_t bytes) {
         return !filter_ || filter_(node, where, bytes);
       });
-  by_number_[raw(node)]->pipe.check_large_payloads(
-      [this](std::optional<uint64_t> answered_id, std::string_view head, uint64_t bytes) {
-        return check_ ? check_(answered_id, head, bytes) : std::nullopt;
-      });
+  by_number_[raw(node)]->pipe.check_large_payloads([this](const ItemAssembler::Arrival& arrival) {
+    return check_ ? check_(arrival) : ItemAssembler::Verdict();
+  });
   return *by_number_[raw(node)];
 }
 
@@ -163,7 +162,10 @@ void Peers::hold(NodeNumber from, Frame frame) {
 void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   Peer& peer = at(from);
   while (!peer.held.empty() && peer.held.front().map <= map && peer.delay_ticks == 0) {
-    if (holds_large_items_ && peer.pipe.has_begun_item()) return;
+    if (peer.pipe.has_begun_item() &&
+        (holds_large_items_ || peer.pipe.arriving_item().awaits_memory())) {
+      return;
+    }
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
     if (peer.received_bytes > kPeerBytesOfTurn || peer.resync_bytes >= kResyncBytesOfTurn ||
         (is_long && peer.received_bytes > 0)) {
@@ -196,6 +198,7 @@ void Peers::tick() {
   if (frame_parts_.capacity() > kFrameBufferKeptBytes) std::string().swap(frame_parts_);
   for (auto& [node, peer] : peers_) {
     if (peer.delay_ticks > 0) --peer.delay_ticks;
+    peer.pipe.arriving_item().tick();
     if (peer.stalled_ticks > 0 && --peer.stalled_ticks == 0) peer.pipe.drop_changes();
     if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
   }

@@ -106,7 +106,7 @@ class Peers {
   // A large change is discarded as it arrives if the filter returns false.
   void filter_large_changes(ChangeFilter filter) { filter_ = std::move(filter); }
 
-  // The check may replace a large request or answer as it arrives.
+  // The check may replace a large request or answer as it arrives, or make the peer's frames wait.
   void check_large_payloads(ItemAssembler::PayloadCheck check) { check_ = std::move(check); }
 
   // While this is set, a peer's frames wait from the first part of its next large item on.

@@ -147,6 +147,8 @@ class Pipe {
     item_.check_payloads(std::move(check));
   }
 
+  [[nodiscard]] ItemAssembler& arriving_item() { return item_; }
+
   // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 

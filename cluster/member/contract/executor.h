@@ -204,6 +204,14 @@ class Executor {
   // --- slow disks
   // Returns true if writes have to wait for a working disk.
   [[nodiscard]] virtual bool awaits_disk() { return false; }
+
+  // --- large replies of writes
+  // Precedes check_answer(). Returns false if the answer to this write should wait, because memory
+  // may soon be free. Once it `is_overdue`, other clients are disconnected for it.
+  [[nodiscard]] virtual bool make_room_for_answer(std::string_view /*request*/, uint64_t /*bytes*/,
+                                                  bool /*is_overdue*/) {
+    return true;
+  }
 };
 
 }  // namespace quoris::member

@@ -10,6 +10,7 @@
 #include "server/connection/client_memory.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
+#include "server/exec/forwarded_replies.h"
 #include "server/exec/rights/rights.h"
 #include "server/storage/replica_memory.h"
 
@@ -78,7 +79,8 @@ bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
   TransactionMemory& transaction = parts_.exec.transaction_memory();
-  const bool fits = can_keep(need.kept) && can_allocate(need);
+  const bool fits =
+      (need.replied == 0 || can_deliver(need.replied)) && can_keep(need.kept) && can_allocate(need);
   if (fits && can_replicate(need)) {
     granted_reply_bytes_ = std::max(granted_reply_bytes_, need.replied);
     return true;
@@ -204,6 +206,13 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
                                   : net_growth(total, size_before());
 }
 
+// The client's node can refuse the reply to a lone read by itself, because that loses nothing.
+bool CommandMemory::can_deliver(uint64_t more_bytes) const {
+  return (!parts_.command.may_change_data() && !parts_.caller.in_exec()) ||
+         fits_at_coordinator(parts_.runtime, parts_.storage, parts_.caller,
+                             parts_.reply.out().size() + more_bytes);
+}
+
 // A write may have taken effect while it replies. So it keeps the reply that it has asked for, and
 // a number for each argument, which is about the size of its request.
 bool CommandMemory::is_reply_granted(size_t count) const {
@@ -224,6 +233,10 @@ bool CommandMemory::allows_more(size_t count) const {
   ClientMemory& clients = parts_.exec.client_memory();
   Session* const session = parts_.caller.client_session();
   const uint64_t total = parts_.reply.out().size() + count;
+  if (!can_deliver(count)) {
+    refused_reply_bytes_ = total;
+    return false;
+  }
   const uint64_t peak = peak_of_reply(count);
   // A forwarded reply's copies may use the space above the ceiling, but larger holders go first.
   if (has_room(session == nullptr ? std::max(peak, 3 * total) : peak)) return true;

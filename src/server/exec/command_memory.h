@@ -85,6 +85,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   };
 
   [[nodiscard]] bool allows_more(size_t count) const override;
+  [[nodiscard]] bool can_deliver(uint64_t more_bytes) const;
   [[nodiscard]] bool is_reply_granted(size_t count) const;
   void replace_reply();
 

@@ -11,6 +11,7 @@
 #include "search/admission.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
+#include "server/exec/forwarded_replies.h"
 #include "server/exec/search/search_calls.h"
 #include "server/storage/indexing.h"
 
@@ -155,6 +156,11 @@ void TransactionGuard::after_undoable_command() {
   UndoScope& undo = parts_.exec.undo();
   if (done_ < guarded_) undo.admit_messages();
   is_aborted_ = undo.is_refused();
+  // Small replies don't ask for memory, but their sum may exceed that of the client's node.
+  if (!is_aborted_ && undo.is_active()) {
+    is_aborted_ = !fits_at_coordinator(parts_.runtime, parts_.storage, parts_.caller,
+                                       parts_.reply.out().size());
+  }
   if (!undo.is_active()) guarded_ = done_;  // DEBUG in a script has committed
   if (!is_aborted_ && done_ == guarded_) end_undo();
 }

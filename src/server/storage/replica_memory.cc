@@ -112,6 +112,15 @@ member::NodeLoad own_load(Runtime& runtime, Storage& storage) {
   return load;
 }
 
+bool has_memory_for_clients(Runtime& runtime, Storage& storage, NodeNumber node, uint64_t bytes) {
+  const std::optional<member::NodeLoad> load = runtime.cluster()->details(node).load;
+  if (!load) return true;
+  // Gossip has no buffers. So this assumes a full default backlog, and a journal like this node's.
+  const uint64_t backlog = std::clamp(load->ceiling / 40, 6 * kMiB, 96 * kMiB);
+  const uint64_t journal = std::min(storage.hidden_memory(), load->ceiling / 40);
+  return !lacks_memory_at(runtime, storage, node, bytes + backlog + journal);
+}
+
 bool majority_has_memory(Runtime& runtime, Storage& storage, DbIndex db, uint64_t bytes) {
   if (runtime.replication() == nullptr || !runtime.replication()->has_begun()) return true;
   const topology::ClusterMap& map = runtime.cluster()->map();

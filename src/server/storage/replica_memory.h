@@ -38,6 +38,10 @@ class ReplicaMemory final : public member::ReplicaBudget {
 
 [[nodiscard]] member::NodeLoad own_load(Runtime& runtime, Storage& storage);
 
+// Returns false if another node's data and lasting buffers leave less than `bytes` for its clients.
+[[nodiscard]] bool has_memory_for_clients(Runtime& runtime, Storage& storage, NodeNumber node,
+                                          uint64_t bytes);
+
 // Returns false if a write to `db` that takes `bytes` at each replica would stop so many of them
 // that no majority is left.
 [[nodiscard]] bool majority_has_memory(Runtime& runtime, Storage& storage, DbIndex db,

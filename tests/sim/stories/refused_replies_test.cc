@@ -1,5 +1,7 @@
 // Replies and requests that don't fit at the client's node: docs/internals/memory.md.
 #include <catch2/catch.hpp>
+#include <string>
+#include <vector>
 
 #include "base/units.h"
 #include "tests/sim/stories/scripted_cluster.h"
@@ -44,6 +46,45 @@ TEST_CASE("refused replies: a blocking pop at ONE gets the error", "[sim][storie
   stage.client.expect("CONSISTENCY ONE", "OK");
   CHECK(stage.client.ask("BLPOP {x}l 0") == "-ERR");
   CHECK(stage.client.ask("WAIT 2 0") == "2");
+}
+
+TEST_CASE("refused replies: a pop that is too large for the client's node keeps its elements",
+          "[sim][stories]") {
+  tell("memory: a primary ignores the memory of the client's node", [] {
+    ScriptedCluster cluster({.has_large_items = true});
+    server::Node& small = *cluster.world().machine(kCoordinator).node();
+    small.runtime().settings().set_usable_memory(24 * server::kMiB);
+    small.settings_changed();
+    Connection& client = cluster.connect();
+    client.expect(R"lua(EVAL "redis.call('RPUSH', 'x', string.rep('v', 4e6))" 1 x)lua", "nil");
+    cluster.run(3'000);
+    for (const char* pop : {"LPOP x", "BLPOP x 0", "LMPOP 2 y x LEFT",
+                            R"lua(EVAL "return redis.call('LPOP', 'x')" 1 x)lua"}) {
+      if (client.ask(pop) != "-OOM") return false;
+    }
+    client.send_pipeline({"MULTI", "LPOP x", "EXEC", "LLEN x"});
+    if (client.replies() != "OK, QUEUED, -EXECABORT, 1") return false;
+
+    // Each of these replies is too small to be checked by itself.
+    client.expect(
+        R"lua(EVAL "for i = 1, 700 do redis.call('RPUSH', 'a', string.rep('v', 3e3)) end" 1 a)lua",
+        "nil");
+    std::vector<std::string> pops(702, "LPOP a");
+    pops.front() = "MULTI";
+    pops.back() = "EXEC";
+    client.send_pipeline(pops);
+    return client.replies().ends_with("-EXECABORT") && client.ask("LLEN a") == "700";
+  });
+}
+
+TEST_CASE("refused replies: the reply to a pop waits for memory", "[sim][stories]") {
+  tell("memory: the reply to a write does not wait for room", [] {
+    Stage stage(kCoordinator, server::kMiB);
+    stage.client.send("GETDEL x");
+    stage.cluster.run(300);
+    stage.ballast.set(0);
+    return stage.client.replies().size() == 2'000'000;
+  });
 }
 
 TEST_CASE("refused replies: only the client's node counts a refusal", "[sim][stories]") {
