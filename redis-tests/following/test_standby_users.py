@@ -1,5 +1,6 @@
 """The source's users reach a standby, but no other follower."""
 
+import tempfile
 import unittest
 
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
@@ -40,6 +41,21 @@ class Standalone(FollowingTest):
                              [False, False, True])
             self.assertTrue(accepts(node, "link", "here"))
             self.assertNotIn(b"-debug", b"".join(call(node, "ACL", "LIST")))
+
+    def test_acl_load_at_a_standby_deletes_only_its_own_users(self):
+        acl = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        acl.write("user default on nopass ~* &* +@all\n")
+        acl.flush()
+        [source, *_], standby = self.site(), self.site("--aclfile", acl.name)
+        call(source, "ACL", "SETUSER", "app", "on", ">old")
+        follow(standby[0], source)
+        catch_up(standby[-1], source)
+        call(standby[0], "ACL", "SETUSER", "own", "on", ">old")
+        call(standby[0], "ACL", "LOAD")
+        self.assertEqual(users(standby[-1]), "app default")
+        call(source, "ACL", "SETUSER", "app", "resetpass", ">new")
+        catch_up(standby[-1], source)
+        self.assertTrue(accepts(standby[-1], "app", "new"))
 
     def test_a_shared_default_password_follows_the_source(self):
         [source, *_], standby = self.site(), self.site(*LOGIN)

@@ -81,6 +81,21 @@ class StoredUsers(unittest.TestCase):
         self.restart()
         self.assertEqual(self.logins("gone:c"), ["gone:c"])
 
+    def test_a_user_line_that_was_edited_before_a_deletion_adds_nobody(self):
+        included = Path(self.server.folder, "more.lines")
+        included.write_text("user other on >a\n")
+        lines = f"include {self.server.folder}/*.lines\nuser gone on >a\n"
+        self.start(lines)
+        lines = lines.replace(">a", ">b")
+        self.config.write_text(ADMIN + lines)
+        included.write_text("user other on >b\n")
+        self.call("ACL DELUSER gone other")
+        for _ in range(2):
+            self.restart()
+            self.assertEqual(self.logins("gone:a", "gone:b", "other:a", "other:b"), [])
+        self.restart(lines.replace(">b", ">c"))
+        self.assertEqual(self.logins("gone:c", "other:b"), ["gone:c"])
+
     def test_a_restore_imports_deletions_and_undoes_none(self):
         lines = "user gone on >a\nuser later on >a\nuser link on >a\nmasteruser link\n"
         self.start(lines + "user restorer on >a ~* +@all\nuser absent on >a\n")

@@ -273,9 +273,7 @@ void MapUsers::change(ContextOf<NodeView> context, std::vector<User> changed,
   steps.emplace_back([removed](const ClusterMap& map) {
     return store_deletions(map, deletions_after(map, removed));
   });
-  const std::vector<std::string> edited = lines_in_acl_file(
-      node_.runtime.values(),
-      [this](const std::string& path) { return node_.runtime.edge().read_file(path); }, removed);
+  const std::vector<std::string> edited = user_lines_in_files(node_.runtime, removed);
   steps.emplace_back([this, removed, edited](const ClusterMap& map) {
     return record_earlier_edits(map, started_with_, removed, edited);
   });

@@ -3,14 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
 #include "access/user_lines.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "config/command_table.h"
 #include "config/map_users.h"
+#include "server/runtime/runtime.h"
+#include "server/settings/config_file.h"
 
 namespace quoris::server {
 
@@ -90,6 +94,20 @@ std::vector<std::string> lines_to_keep(const SettingValues& values, std::string_
   return lines;
 }
 
+// Wildcards count only in the file's name.
+Result<std::vector<std::string>> files_matching(Disk& disk, const std::string& pattern) {
+  const size_t name_at = pattern.rfind('/') + 1;
+  const std::string directory = name_at == 0 ? "./" : pattern.substr(0, name_at);
+  const Result<std::vector<std::string>> names = disk.list(directory);
+  if (!names) return names.error();
+  std::vector<std::string> paths;
+  for (const std::string& name : *names) {
+    if (glob_match(std::string_view(pattern).substr(name_at), name))
+      paths.push_back(directory + name);
+  }
+  return paths;
+}
+
 }  // namespace
 
 std::string acl_path(const SettingValues& values) {
@@ -162,18 +180,28 @@ access::UserConfiguration user_configuration(const SettingValues& values) {
   return users;
 }
 
-std::vector<std::string> lines_in_acl_file(const SettingValues& values, const ReadFile& read,
-                                           const std::vector<std::string>& names) {
-  const std::string path = acl_path(values);
-  if (path.empty()) return {};
-  const Result<std::string> text = read(path);
-  if (!text) return {};
+std::vector<std::string> user_lines_in_files(Runtime& runtime,
+                                             const std::vector<std::string>& names) {
   const access::RuleContext context =
-      configured_context(values.acl_pubsub_default == ChannelDefault::allchannels);
+      configured_context(runtime.values().acl_pubsub_default == ChannelDefault::allchannels);
+  const ConfigFiles files{
+      .read = [&runtime](const std::string& path) { return runtime.edge().read_file(path); },
+      .match = std::bind_front(&files_matching, std::ref(runtime.env().disk))};
+  const auto text_of = [&files](const std::string& path) {
+    if (path.empty()) return std::string();
+    const Result<std::string> text = files.read(path);
+    return text ? *text : std::string();
+  };
   std::vector<std::string> lines;
-  for (const std::string_view line : text_file::lines(*text)) {
-    const OneUser user = access::user_of_line(line, context);
+  const auto add = [&](const OneUser& user) {
     if (user && std::ranges::contains(names, user->name())) lines.push_back(access::line_of(*user));
+  };
+  const std::string acl_text = text_of(acl_path(runtime.values()));
+  for (const std::string_view line : text_file::lines(acl_text))
+    add(access::user_of_line(line, context));
+  const std::string& config = runtime.settings().config_file();
+  for (const Assignment& one : parse_config(text_of(config), config, files)) {
+    if (one.name == "user" && !one.words.empty()) add(user_of_words(one.words, context));
   }
   return lines;
 }

@@ -13,6 +13,8 @@
 
 namespace quoris::server {
 
+class Runtime;
+
 // Where `aclfile` stands. As in Redis a relative path begins at the data directory. Empty: there is
 // none.
 [[nodiscard]] std::string acl_path(const SettingValues& values);
@@ -26,9 +28,9 @@ using ReadFile = std::function<Result<std::string>(const std::string& path)>;
 // Completes those lines. REQUIRES: `acl-pubsub-default` still has the value of the start.
 [[nodiscard]] access::UserConfiguration user_configuration(const SettingValues& values);
 
-// Returns the lines that the ACL file has for these users now. Leaves out what it can't read.
-[[nodiscard]] std::vector<std::string> lines_in_acl_file(const SettingValues& values,
-                                                         const ReadFile& read,
-                                                         const std::vector<std::string>& names);
+// Returns the lines that the ACL file and the config file have for these users now. Leaves out what
+// it can't read.
+[[nodiscard]] std::vector<std::string> user_lines_in_files(Runtime& runtime,
+                                                           const std::vector<std::string>& names);
 
 }  // namespace quoris::server

@@ -176,9 +176,7 @@ void StoredUsers::note_deletion(const std::vector<std::string>& names) {
       with_deleted(std::move(revocations.deletions), names, rights.lines(), configured_.names);
   rights.set_records(rights.carried(), revocations);
   // A line that was edited before the deletion must not undo it.
-  const std::vector<std::string> edited = lines_in_acl_file(
-      node_.runtime.values(),
-      [this](const std::string& path) { return node_.runtime.edge().read_file(path); }, names);
+  const std::vector<std::string> edited = user_lines_in_files(node_.runtime, names);
   access::add_tags(configured_.lines, access::tags_of_lines(edited), kUsersFileBytesMax);
   is_outdated_ = is_outdated_ || !edited.empty();
 }

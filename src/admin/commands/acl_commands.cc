@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "access/user_edits.h"
 #include "access/user_lines.h"
 #include "admin/modules.h"
 #include "cluster/member/member.h"
@@ -215,10 +217,19 @@ void handle_acl_load(NodeContext& context) {
   for (const auto& [name, user] : node.exec.rights().users()) {
     if (name != access::User::kDefaultName) present.push_back(name);
   }
-  std::vector<std::string> deleted = present;
-  std::erase_if(deleted, [&users](const std::string& name) {
-    return std::ranges::contains(*users, name, &access::User::name);
-  });
+  // A standby's file doesn't speak for the source's users.
+  const std::string carried =
+      node.runtime.upstream().is_active() ? node.exec.rights().carried() : "";
+  std::vector<std::string> deleted;
+  std::vector<access::User> kept;
+  for (const std::string& name : present) {
+    if (std::ranges::contains(*users, name, &access::User::name)) continue;
+    if (access::has_tag(carried, name)) {
+      kept.push_back(*node.exec.rights().find(name));
+    } else {
+      deleted.push_back(name);
+    }
+  }
   if (node.runtime.cluster() != nullptr) {
     return node.map_watch->users.change(
         context, std::move(users).value(), deleted, {},
@@ -230,6 +241,7 @@ void handle_acl_load(NodeContext& context) {
   for (const std::string& name : present) {
     static_cast<void>(node.exec.rights().remove(name, &context.session()));
   }
+  std::ranges::move(kept, std::back_inserter(*users));
   node.exec.rights().replace_all(std::move(users).value(), &context.session());
   node.stored_users->note_acl_file(lines);
   if (store_users(context)) context.reply().ok();
