@@ -113,6 +113,7 @@ LastEnd DataDirectory::find_fate() const {
   if (may_tell && recorded.file_id != 0 && mark.identity().file_id != recorded.file_id)
     return LastEnd::copied;
   const bool is_remounted = mark.identity().origin != recorded.origin &&
+                            mark.origin_at_rest() != recorded.origin &&
                             !QUORIS_PLANTED("restore: a remount counts as a kill");
   return is_remounted ? LastEnd::cache_lost : in_place;
 }
@@ -199,7 +200,14 @@ Status DataDirectory::mark_running(LogPosition end, Awaited awaited) {
   return mark(std::nullopt, end, awaited);
 }
 
-Status DataDirectory::mark_clean(LogPosition end) { return mark(end, end, Awaited::nothing); }
+Status DataDirectory::mark_clean(LogPosition end) {
+  if (EndMark end_mark; !disk_.is_lost(join(path_, kEndMarkName), 0) &&
+                        end_mark.open(disk_, path_) &&
+                        end_mark.identity().origin == marked_.end_mark.origin) {
+    marked_.end_mark.origin = end_mark.origin_at_rest();
+  }
+  return mark(end, end, Awaited::nothing);
+}
 
 CeilingKeeper::CeilingKeeper(Disk& disk, std::string directory, store::Version durable)
     : disk_(disk), directory_(std::move(directory)), durable_(durable) {}

@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/planted.h"
 #include "persistence/paths.h"
 
@@ -31,6 +32,13 @@ Status EndMark::open(Disk& disk, const std::string& directory) {
 MarkIdentity EndMark::identity() const {
   if (words_ == nullptr) return {};
   return {.file_id = words_->file_id(), .origin = words_->origin()};
+}
+
+uint64_t EndMark::origin_at_rest() const {
+  if (words_ == nullptr) return 0;
+  if (QUORIS_PLANTED("restore: files that were overwritten in place are trusted"))
+    return words_->origin();
+  return words_->origin() ^ mix_bits(words_->change_stamp());
 }
 
 bool EndMark::names_other_origin() const {

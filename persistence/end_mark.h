@@ -45,6 +45,10 @@ class EndMark {
 
   [[nodiscard]] MarkIdentity identity() const;
 
+  // Returns the origin that a clean stop records. It also differs after any later run, so it
+  // exposes an old identity that was written back in place.
+  [[nodiscard]] uint64_t origin_at_rest() const;
+
   // Returns true if the file itself names another origin than the present one.
   [[nodiscard]] bool names_other_origin() const;
 

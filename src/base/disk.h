@@ -84,6 +84,8 @@ class MappedWords {
   [[nodiscard]] virtual uint64_t origin() const = 0;
   // Differs for a copy of the file. Unlike origin(), it survives a reboot and a change of device.
   [[nodiscard]] virtual uint64_t file_id() const = 0;
+  // Differs once the file has been overwritten, or a later mapping has stored a word.
+  [[nodiscard]] virtual uint64_t change_stamp() const = 0;
 
  protected:
   MappedWords() = default;

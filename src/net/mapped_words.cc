@@ -55,6 +55,13 @@ class FileWords final : public MappedWords {
 
   [[nodiscard]] uint64_t file_id() const override { return file_id_; }
 
+  [[nodiscard]] uint64_t change_stamp() const override {
+    struct stat state = {};
+    if (::stat(path_.c_str(), &state) != 0) return 0;
+    return mix_bits(static_cast<uint64_t>(state.st_ctim.tv_sec)) ^
+           static_cast<uint64_t>(state.st_ctim.tv_nsec);
+  }
+
   // Replaces the page with plain memory, in which the failed access succeeds. Async-signal-safe.
   [[nodiscard]] bool detach() const {
     const int error = errno;

@@ -176,6 +176,28 @@ TEST_CASE("data directory: a standalone node's policy of format 14 does not appl
   }
 }
 
+TEST_CASE("data directory: a stopped node's files are unconfirmed after a restore in place",
+          "[persistence]") {
+  fails_with("restore: files that were overwritten in place are trusted");
+  Bench bench;
+  const auto run = [&bench] {
+    const auto directory = bench.open();
+    REQUIRE_FALSE((*directory)->is_unconfirmed());
+    EndMark mark;
+    REQUIRE(mark.open(bench.disk(), kPath));
+    mark.begin({.begin = LogPosition{0}, .end = LogPosition{0}});
+    (*directory)->use_end_mark(mark.identity());
+    REQUIRE((*directory)->mark_running(LogPosition{0}, Awaited::synced));
+    REQUIRE((*directory)->mark_clean(LogPosition{0}));
+  };
+  run();
+  const std::string path = join(kPath, kIdentityName);
+  const std::string snapshot = bench.disk().content(path).value_or("");
+  run();
+  bench.disk().put(path, snapshot);
+  CHECK((*bench.open())->is_unconfirmed());
+}
+
 TEST_CASE("data directory: an interrupted start is not a run without a log", "[persistence]") {
   Bench bench;
   CHECK_FALSE((*bench.open())->was_unlogged());

@@ -163,16 +163,20 @@ class SimDisk::SimWords final : public MappedWords {
   void store(size_t index, uint64_t value) override {
     if (life_ != disk_.life_ || inode_->content.size() < (index + 1) * sizeof value) return;
     std::memcpy(&inode_->content[index * sizeof value], &value, sizeof value);
+    if (!std::exchange(has_stored_, true)) ++inode_->storing_mappings;
   }
 
   [[nodiscard]] uint64_t origin() const override { return mix_bits(file_id() + disk_.mounts_); }
 
   [[nodiscard]] uint64_t file_id() const override { return inode_->file_id.value_or(0); }
 
+  [[nodiscard]] uint64_t change_stamp() const override { return inode_->storing_mappings; }
+
  private:
   SimDisk& disk_;
   InodePtr inode_;
   uint64_t life_;
+  bool has_stored_ = false;
 };
 
 SimDisk::~SimDisk() { end_life(); }

@@ -183,6 +183,7 @@ class SimDisk final : public Disk {
     std::optional<uint64_t> file_id;  // once the file was mapped
     uint64_t failed_syncs = 0;
     std::optional<uint64_t> bad_sector;  // its offset
+    uint64_t storing_mappings = 0;       // how many mappings have stored a word
   };
 
   // A job of the log whose write has not run yet.
