@@ -731,8 +731,9 @@ void Control::stop(std::function<void()> done) {
     return deliver_posts();
   }
   phase_ = Phase::stopping;
+  const uint64_t wait_us = kStopUs + (raft_ != nullptr ? raft_->disk_wait_us() : 0);
   stop_by_us_ =
-      now_us() + QUORIS_LIMIT("server: a stop outlasts its deadline", kStopUs, kShortStopUs);
+      now_us() + QUORIS_LIMIT("server: a stop outlasts its deadline", wait_us, kShortStopUs);
   stopped_ = std::move(done);
   publish_notes();
   pump();

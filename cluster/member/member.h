@@ -225,7 +225,7 @@ class Member final : public TurnHandler {
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
   // Returns the time that the replicas' slow disks add to timeouts. It is 0 with fast disks.
   [[nodiscard]] uint64_t disk_wait_us() const;
-  // Returns the median time of the other members' fsyncs, or 0 if fewer than two report one.
+  // Returns the fsync time of the members that log the same writes, or 0 if too few report one.
   [[nodiscard]] uint64_t usual_sync_us() const;
   // Reports that a large item is advancing on the data link to or from `peer`.
   void note_transfer(NodeNumber peer);

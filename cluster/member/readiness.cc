@@ -5,7 +5,6 @@
 
 #include "base/planted.h"
 #include "cluster/data/replicator.h"
-#include "cluster/member/contract/timing.h"
 #include "cluster/topology/formation.h"
 
 namespace quoris::member {
@@ -30,7 +29,7 @@ bool is_in_place(const topology::ClusterMap& map, const topology::Partition& par
 }  // namespace
 
 void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
-                       const data::Replicator& replicator, uint64_t now_us) {
+                       const data::Replicator& replicator, uint64_t grace_until_us) {
   if (!has_received_replicas_ && std::exchange(planned_, map.version) != map.version) {
     has_received_replicas_ = !topology::contains(topology::members_awaiting_replicas(map), self) ||
                              QUORIS_PLANTED("member: a node is ready before its replicas arrive");
@@ -46,7 +45,7 @@ void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
     const topology::Partition& partition = map.partitions[i];
     const data::Replica& replica = replicator.partition(static_cast<PartitionIndex>(i)).replica();
     if (!topology::contains(partition.replicas, self) || is_in_place(map, partition, replica)) {
-      good_until_us_[i] = now_us + timing().readiness_grace_us;
+      good_until_us_[i] = grace_until_us;
     }
   }
   ready_until_us_ = std::ranges::min(good_until_us_);

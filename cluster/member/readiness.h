@@ -22,8 +22,9 @@ namespace quoris::member {
 class Readiness {
  public:
   // Called several times a second while the node has a lease. `replicator` must have applied `map`.
+  // A partition that is in order now keeps the node ready until `grace_until_us`.
   void update(const topology::ClusterMap& map, NodeNumber self, const data::Replicator& replicator,
-              uint64_t now_us);
+              uint64_t grace_until_us);
 
   [[nodiscard]] bool is_ready(uint64_t now_us) const {
     return has_received_replicas_ && now_us < ready_until_us_;

@@ -418,7 +418,10 @@ void Replication::tick_replicator() {
   may_depart_ = !keeps_something();
   parts_.member.set_has_hints(!may_depart_);
   if (parts_.member.has_lease() && !awaits_fork()) {
-    readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_, clock_us());
+    const uint64_t grace_us = timing().readiness_grace_us +
+                              Timeouts::kDiskWaitsPerFailover * parts_.member.disk_wait_us();
+    readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
+                      clock_us() + grace_us);
   }
 }
 
@@ -489,7 +492,8 @@ void Replication::leave(std::function<void()> done) {
   QUORIS_ASSERT(replicator_ != nullptr);
   is_leaving_ = true;
   left_ = std::move(done);
-  leave_by_us_ = parts_.env.clock.monotonic_ns() / kNsPerUs + timing().stop_transfer_wait_us;
+  // A transfer waits for the fsyncs of the open writes, and then for those of the map.
+  leave_by_us_ = clock_us() + timing().stop_transfer_wait_us + 2 * parts_.member.disk_wait_us();
   has_events_ = true;
 }
 

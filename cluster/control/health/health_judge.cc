@@ -412,7 +412,22 @@ std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map,
 }
 
 uint64_t usual_sync_us(const ClusterMap& map, const HealthReports& reports, NodeNumber member) {
-  return Comparison(map, reports).usual_sync_us(member);
+  if (QUORIS_PLANTED("pacing: a busy log is compared with idle ones"))
+    return Comparison(map, reports).usual_sync_us(member);
+  uint64_t usual_us = 0;
+  for (const topology::Partition& partition : map.partitions) {
+    if (!topology::contains(partition.replicas, member)) continue;
+    std::vector<uint64_t> others;
+    for (const NodeNumber node : partition.replicas) {
+      const auto report = reports.find(node);
+      if (node != member && report != reports.end() && report->second.sync_us > 0 &&
+          topology::can_be_primary(map, node)) {
+        others.push_back(report->second.sync_us);
+      }
+    }
+    if (others.size() > 1) usual_us = std::max(usual_us, lower_median(std::move(others)));
+  }
+  return usual_us;
 }
 
 NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to) {

@@ -98,7 +98,8 @@ class HealthJudge {
   uint64_t unsplit_us_ = 0;  // the last round before the split, or else the first round
 };
 
-// Returns the median fsync time of the other members, or 0 if fewer than two of them write.
+// Returns the fsync time that the member's writes explain: the median of a partition's other
+// replicas, for its slowest partition. Partitions in which fewer than two of them write count as 0.
 [[nodiscard]] uint64_t usual_sync_us(const topology::ClusterMap& map, const HealthReports& reports,
                                      NodeNumber member);
 

@@ -37,10 +37,13 @@ struct Timeouts {
   // The default is longer than a failover and shorter than the timeouts of client libraries.
   static constexpr uint64_t kDefaultUs = 2'500'000;
   static constexpr uint64_t kMaxUs = 30'000'000;
+  // A failover takes an election, a commit of the map, and a takeover. Each waits for fsyncs.
+  static constexpr uint64_t kDiskWaitsPerFailover = 3;
 
   // How long a request waits for a primary without progress.
   uint32_t request_us = kDefaultUs;
-  // The time that slow disks add to each timeout that spans fsyncs. `request_us` includes it.
+  // The time that slow disks add to each timeout that spans fsyncs. `request_us` includes it for
+  // each step of a failover.
   uint32_t disk_wait_us = 0;
 
   [[nodiscard]] static constexpr Timeouts from_ms(int64_t ms) {
@@ -48,11 +51,13 @@ struct Timeouts {
   }
 
   [[nodiscard]] constexpr Timeouts with_disk_wait(uint64_t us) const {
-    return {.request_us = static_cast<uint32_t>(configured_us() + us),
+    return {.request_us = static_cast<uint32_t>(configured_us() + kDiskWaitsPerFailover * us),
             .disk_wait_us = static_cast<uint32_t>(us)};
   }
 
-  [[nodiscard]] constexpr uint64_t configured_us() const { return request_us - disk_wait_us; }
+  [[nodiscard]] constexpr uint64_t configured_us() const {
+    return request_us - kDiskWaitsPerFailover * disk_wait_us;
+  }
 
   // A transaction across partitions waits longer: it may have to wait for any node's failover.
   [[nodiscard]] constexpr uint64_t transaction_us() const { return request_us + 2'000'000; }
@@ -74,7 +79,7 @@ struct Timeouts {
 
   // A coordinator sends its floor only with a request, so its last results stay in the result
   // tables when it becomes idle. They are dropped after this time.
-  [[nodiscard]] constexpr uint64_t idle_result_us() const { return configured_us() * 6; }
+  [[nodiscard]] constexpr uint64_t idle_result_us() const { return uint64_t{request_us} * 6; }
 
   // How long a node that closes its client connections waits for their last replies.
   [[nodiscard]] constexpr uint64_t last_reply_us() const { return request_us + 500'000; }

@@ -28,7 +28,8 @@ constexpr std::string_view check_relations(const Timing& t, const Timeouts& time
   // extensions.
   QUORIS_RELATION(t.result_table_wait_us + t.takeover_fetch_timeout_us + t.linked_silence_us <
                   t.failover_wait_us);
-  QUORIS_RELATION(timeouts.transaction_us() + 2 * t.failover_wait_us < timeouts.idle_result_us());
+  QUORIS_RELATION(timeouts.transaction_us() + 2 * (t.failover_wait_us + timeouts.disk_wait_us) <
+                  timeouts.idle_result_us());
   QUORIS_RELATION(timeouts.idle_result_us() < t.uncertain_write_ttl_us);
   // A node that is alive is heard before it counts as silent.
   QUORIS_RELATION(2 * t.tick_us < t.read_silence_us);
@@ -60,6 +61,9 @@ constexpr std::string_view check_relations(const Timing& t, const Timeouts& time
 static_assert(check_relations({}, {Timeouts::kMinUs}).empty());
 static_assert(check_relations({}, {Timeouts::kDefaultUs}).empty());
 static_assert(check_relations({}, {Timeouts::kMaxUs}).empty());
+// Fsyncs of a second add nearly this much.
+static_assert(check_relations({}, Timeouts{Timeouts::kMinUs}.with_disk_wait(4'000'000)).empty());
+static_assert(check_relations({}, Timeouts{Timeouts::kMaxUs}.with_disk_wait(4'000'000)).empty());
 
 }  // namespace
 

@@ -57,7 +57,9 @@ void SpoolService::run() {
 
 bool SpoolService::awaits_merge() const {
   return paced_bytes_ != SIZE_MAX && storage_.journal().spools().bytes() > paced_bytes_ &&
-         runtime_.values().repl_backlog_disk_size > 0 && now_us() < merging_until_us_ &&
+         runtime_.values().repl_backlog_disk_size > 0 &&
+         (now_us() < merging_until_us_ ||
+          QUORIS_PLANTED("pacing: a stalled merge is waited for")) &&
          !QUORIS_PLANTED("pacing: writers outrun the merge");
 }
 

@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/contract/request.h"
+#include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
 
@@ -88,7 +89,10 @@ void Dismissal::begin_now(Session& session) {
 }
 
 uint64_t Dismissal::exit_wait_max_ns() const {
-  return member::Timeouts::from_ms(runtime_.values().request_timeout_ms).last_reply_us() * kNsPerUs;
+  const auto timeouts = member::Timeouts::from_ms(runtime_.values().request_timeout_ms);
+  const member::Member* const cluster = runtime_.cluster();
+  return timeouts.with_disk_wait(cluster != nullptr ? cluster->disk_wait_us() : 0).last_reply_us() *
+         kNsPerUs;
 }
 
 void Dismissal::await_exit(std::function<void()> done) {

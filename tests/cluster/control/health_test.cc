@@ -122,6 +122,18 @@ TEST_CASE("health: timeouts follow the disks that writes wait for, up to a secon
   CHECK(wait_after(2, {1'000}) == 0);
 }
 
+TEST_CASE("health: a log is compared with those that take the same writes", "[health]") {
+  fails_with("pacing: a busy log is compared with idle ones");
+  HealthWorld test(6);
+  const std::vector<NodeNumber>& hot = test.map().partitions.front().replicas;
+  HealthReports reports;
+  for (const topology::Member& member : test.map().members)
+    reports[member.number].sync_us = topology::contains(hot, member.number) ? 800'000 : 1'000;
+  CHECK(usual_sync_us(test.map(), reports, hot[0]) == 800'000);
+  reports[hot[1]].sync_us = 1'000;
+  CHECK(usual_sync_us(test.map(), reports, hot[0]) == 1'000);
+}
+
 TEST_CASE("health: voters with slow disks elect a leader", "[health]") {
   fails_with("raft: an election ignores slow disks");
   const uint64_t fsync_ms = GENERATE(500U, 1'000U);

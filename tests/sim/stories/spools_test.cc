@@ -1,4 +1,5 @@
 // The journal of many partitions: docs/internals/journal.md, "Many partitions".
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
@@ -267,6 +268,22 @@ TEST_CASE("spools: a slow merge paces the writers, and costs no full copy", "[si
     site.delay_answers(1);
     site.cluster.run(1'000);
     return site.gets(std::string(42, 'v'));
+  });
+}
+
+TEST_CASE("spools: writers give up on a merge without progress after two seconds",
+          "[sim][stories]") {
+  tell("pacing: a stalled merge is waited for", [] {
+    Followed site({.settings = {{"replication-buffer-limit", "1mb"}}});
+    Connection& local = site.cluster.connect(kPrimaryX);
+    static_cast<void>(site.stall_round(kPrimaryX));
+    for (int i = 0; i < 30; ++i) {
+      local.send(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(30000))" 1 x)lua");
+    }
+    const auto written = [&local] { return std::ranges::count(local.unparsed(), '+'); };
+    REQUIRE(written() < 30);
+    site.cluster.run(2'000);
+    return written() == 30;
   });
 }
 
