@@ -37,6 +37,11 @@ class BufferLimits(ClusterTest):
         client.call("CONFIG", "SET", "maxmemory", "300mb")
         self.assertEqual(setting(client, "repl-backlog-size"), 100 * MIB)
 
+    def test_a_very_small_limit_lowers_the_peer_buffers(self):
+        for limit, buffer in ((48, 3), (128, 8)):
+            _, client = self.start("--memory-limit", f"{limit}mb")
+            self.assertEqual(setting(client, "replication-buffer-limit"), buffer * MIB)
+
     def test_a_small_limit_bounds_wait_registrations(self):
         cluster = self.cluster(1, "--memory-limit", "256mb", "--partitions", "16")
         node, = cluster.nodes

@@ -80,7 +80,11 @@ void derive_memory_defaults(SettingValues& values,
   };
   const uint64_t headroom = headroom_of(values);
   derive("repl-backlog-size", &SettingValues::repl_backlog_size, headroom / 16);
-  derive("replication-buffer-limit", &SettingValues::replication_buffer_limit, headroom / 8);
+  // A very small node lacks the assumed headroom, and its primary holds replies for each peer.
+  const uint64_t peer_max =
+      values.memory_limit == 0 ? kHeadroomMax : std::max(values.memory_limit / 16, 2 * kMiB);
+  derive("replication-buffer-limit", &SettingValues::replication_buffer_limit,
+         std::min(headroom / 8, peer_max));
   const uint64_t waste = values.maxmemory == 0 ? kHeadroomMax : spare_memory(values) / 10;
   const auto percent = static_cast<int64_t>(100 * waste / std::max<uint64_t>(values.maxmemory, 1));
   derive("active-defrag-ignore-bytes", &SettingValues::active_defrag_ignore_bytes, waste);
