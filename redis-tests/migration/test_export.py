@@ -116,6 +116,17 @@ class ExportTest(ClusterTest):
         os.rename(os.path.join(self.directory, name), self.path)
         self.check_file(source)
 
+    def test_such_a_client_is_disconnected_if_it_stops_reading(self):
+        source = start_quoris("--repl-timeout", "1")
+        self.addCleanup(source.stop)
+        with source.client() as client, source.client() as stalled:
+            client.call("SET", "large", os.urandom(20 << 20))
+            stalled.send("SYNC")
+            wait_until(lambda: "stopped reading" in source.output(), "the node gives up", 30)
+            wait_until(lambda: b"cmd=sync" not in client.call("CLIENT", "LIST"), "it disconnects")
+        wait_until(lambda: not any(name.startswith("spill-") for name in os.listdir(source.folder)),
+                   "the file is gone")
+
     def test_who_has_no_snapshots_says_so(self):
         self.assertIn("refused", self.exported(free_port(), status=1))
         self.assertIn("needs a value", self.run_program(QUORIS, "export", "--rdb", status=1))

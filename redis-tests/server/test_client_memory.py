@@ -157,6 +157,11 @@ class OneNode(Checks, unittest.TestCase):
     def expect_reset(self):
         wait_until(lambda: send_queue_bytes(self.node.port) == 0, "the connection is reset")
 
+    def test_a_killed_client_is_reset_although_the_kernel_has_all_its_replies(self):
+        self.stalled_client()
+        self.assertEqual(self.client.call("CLIENT", "KILL", "TYPE", "normal"), 1)
+        self.expect_reset()
+
     def hold_input(self, size):
         client = self.stalled_client()
         client.send_raw(unfinished(size))

@@ -365,7 +365,9 @@ void Replies::send_ready(Session& session) {
     return drop_held_messages(session);
   if (output.queue->is_cut()) [[unlikely]] {
     end_delay(session);
-    if (session.drops_output() || session.stream().unsent() == 0) return session.close_now();
+    const bool may_lose_replies = session.stream().unsent() > 0 ||
+                                  session.stream().send_queue() >= MemoryBudget::kSmallHolderBytes;
+    if (session.drops_output() || !may_lose_replies) return session.close_now();
     // Replies on their way are not lost with it: the client would repeat what was surely done. The
     // queue stays, for other slots in it may yet be filled.
     if (!session.closing()) session.close_after_reply();

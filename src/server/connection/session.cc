@@ -293,9 +293,7 @@ void Session::close_now() {
   closing_ = true;
   close_dropping_ = true;
   // The kernel would keep a stalled client's send queue for minutes, where no budget counts it.
-  const bool loses_output = stream_->unsent() > 0 || !out().empty();
-  if (loses_output && stream_->counted_send_queue() >= MemoryBudget::kSmallHolderBytes)
-    stream_->reset_on_close();
+  if (stream_->send_queue() >= MemoryBudget::kSmallHolderBytes) stream_->reset_on_close();
   connections_.replies().mark(*this);  // frees the output of a session that has to finish an EXEC
   connections_.clients().note_closed(*this);
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/units.h"
 #include "script/libraries.h"
 #include "server/connection/connections.h"
 #include "server/exec/scripts/functions.h"
@@ -80,10 +81,16 @@ void SnapshotSender::on_end(std::string_view error) {
   end({});
 }
 
-void SnapshotSender::send_file() {
+void SnapshotSender::send_file(uint64_t stalled_us) {
   const Demand wanted = demand();
   if (wanted == Demand::cancel || sent_bytes_ == file_.size()) return end({});
-  if (wanted == Demand::wait) return later(kReaderPollUs, [this] { send_file(); });
+  if (stalled_us / kUsPerSecond >= static_cast<uint64_t>(runtime().values().repl_timeout_s)) {
+    Session& session = *client();
+    end("it has stopped reading for longer than repl-timeout");
+    return session.close_now();
+  }
+  if (wanted == Demand::wait)
+    return later(kReaderPollUs, [this, stalled_us] { send_file(stalled_us + kReaderPollUs); });
   std::string bytes;
   const size_t count = std::min<uint64_t>(kUnreadMax, file_.size() - sent_bytes_);
   if (const Status read = file_.read(sent_bytes_, count, bytes); !read) {

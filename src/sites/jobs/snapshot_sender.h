@@ -5,7 +5,7 @@
 // (rdb::FileWriter::fail) and without its end mark, and the connection is closed.
 //
 // A client without `REPLCONF capa eof` needs the length first. Its file is completed on disk, and
-// then sent.
+// then sent. It is disconnected if it takes no further piece within `repl-timeout`.
 #pragma once
 
 #include <cstddef>
@@ -41,7 +41,7 @@ class SnapshotSender final : public Job, private SnapshotExport::Sink {
   void on_end(std::string_view error) override;
 
   void send(std::string_view bytes);
-  void send_file();
+  void send_file(uint64_t stalled_us = 0);
   void end(std::string_view error);
 
   const Functions& functions_;
