@@ -6,7 +6,7 @@
 //
 //   cut-<position>-<n>.qlog   a segment (persistence/segment.h) with all that stood from there on
 //
-// A node never reads them. Limit: kCutFilesMax, then the oldest goes.
+// A node never reads them. Limit: kCutFilesMax, then the oldest goes. They also expire.
 #pragma once
 
 #include <optional>

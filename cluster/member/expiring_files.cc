@@ -5,6 +5,7 @@
 #include "base/units.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/data/replica/discarded_writes.h"
+#include "persistence/cut_tail.h"
 #include "persistence/paths.h"
 
 namespace quoris::member {
@@ -59,7 +60,7 @@ void ExpiringFiles::list_discarded() {
         const auto names = disk.list(directory);
         if (!names) return names.error();
         for (const std::string& name : *names) {
-          if (!data::is_discarded_file(name)) continue;
+          if (!data::is_discarded_file(name) && !persistence::parse_cut_name(name)) continue;
           const auto file = disk.open(persistence::join(directory, name), Disk::Open::read);
           const Result<uint64_t> size = file ? (*file)->size() : Result<uint64_t>(file.error());
           (*sizes)[name] = size ? *size : 0;
@@ -79,10 +80,8 @@ void ExpiringFiles::remove_discarded(std::vector<std::string> names) {
   for (const std::string& name : names) {
     listing_.erase(name);
     discarded_.erase(name);
-    log_.write(
-        LogLevel::notice,
-        "cluster: deleting {}, because restore-retention is over and all replicas are in sync",
-        name);
+    log_.write(LogLevel::notice,
+               "deleting {}, because restore-retention is over and no write is missing", name);
   }
   has_job_ = true;
   disk_.submit(

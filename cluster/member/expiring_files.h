@@ -1,5 +1,5 @@
-// ExpiringFiles: deletes `discarded-*.aof` and the files in `set-aside`, which hold values that
-// clients may have deleted since.
+// ExpiringFiles: deletes `discarded-*.aof`, `cut-*.qlog` and the files in `set-aside`, which hold
+// values that clients may have deleted since.
 //
 // A file's age is the time for which this process has seen it unchanged, by the monotonic clock. So
 // no clock jump shortens or extends it, but a restart resets it.
@@ -24,7 +24,7 @@ class ExpiringFiles {
     uint64_t now_ns = 0;
     uint64_t retention_ns = 0;
     bool is_disk_short = false;  // `set-aside` then goes at any age
-    // Returns true if the cluster needs none of the files. Called only when some are due.
+    // Returns true if no file is needed to recover a write. Called only when some are due.
     std::function<bool()> is_data_safe{};
   };
 

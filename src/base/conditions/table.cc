@@ -589,8 +589,8 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "writes-set-aside",
      .severity = Severity::notice,
      .cause = "`diverged-*.aof` or `damaged-<n>` in the data directory may hold the only copy of "
-              "acknowledged writes",
-     .remedy = "Recover what you need, and then move or delete these files. They never expire."},
+              "acknowledged writes. So may `cut-*.qlog`, until a possible loss is acknowledged",
+     .remedy = "Recover what you need, and then move or delete these files. They don't expire."},
 });
 
 }  // namespace

@@ -3,6 +3,7 @@
 // `diverged-*.aof` and `damaged-<n>` may hold the only copy of acknowledged writes. They never
 // expire, and the notice `writes-set-aside` names them. Other files expire with
 // `restore-retention`, but only while the cluster has all its data (see member::ExpiringFiles).
+// While a loss is open, the notice also names `cut-*.qlog`, which may hold the lost writes.
 #pragma once
 
 #include <map>
@@ -26,7 +27,7 @@ class KeptFiles {
 
   // Each name in the notice, with the path of a file that goes when it is deleted.
   std::map<std::string, std::string> named_;
-  bool has_listed_ = false;
+  std::optional<bool> listed_with_loss_;  // empty before the first listing
   std::optional<member::ExpiringFiles> expiring_;
 };
 

@@ -14,7 +14,8 @@ constexpr SettingRow kRetentionRows[] = {
      .help = "Seconds for which old snapshots and logs are kept for `quoris restore --until` and "
              "`--before-flush`. Needs `appendonly yes`. Files are removed earlier if they exceed "
              "`restore-retention-size` or the disk is almost full. 0: keeps only the files that "
-             "a restart needs. `discarded-*.aof` and `set-aside` expire after the same time."},
+             "a restart needs. `discarded-*.aof`, `cut-*.qlog` and `set-aside` expire after the "
+             "same time."},
     {.name = "restore-retention-size",
      .group = SettingGroup::data,
      .flags = not_in_redis | all_nodes,

@@ -11,6 +11,7 @@ namespace quoris::server::kept_files_test {
 namespace {
 
 constexpr std::string_view kDiscarded = "discarded-0000000000001.aof";
+constexpr std::string_view kCut = "cut-00000000000000001234-1.qlog";
 constexpr std::string_view kSetAside = "set-aside/log-1.qlog";
 constexpr std::string_view kDiverged = "diverged-0123abcd-1.aof";
 constexpr std::string_view kDamaged = "damaged-2/log-1.qlog";
@@ -24,7 +25,7 @@ class MembersWithOldFiles : public ThreeMembers {
     kill(2);
     for (const std::string_view name : {"set-aside", "damaged-2"})
       REQUIRE(disk().make_directory(path_of(name)));
-    for (const std::string_view name : {kDiscarded, kSetAside, kDiverged, kDamaged})
+    for (const std::string_view name : {kDiscarded, kCut, kSetAside, kDiverged, kDamaged})
       disk().put(path_of(name), "a value");
     REQUIRE(begin_life(2));
   }
@@ -43,7 +44,8 @@ class MembersWithOldFiles : public ThreeMembers {
   }
 
   bool lets_files_expire() {
-    return run_until([this] { return !keeps(kDiscarded) && !keeps(kSetAside); }, 20'000);
+    return run_until([this] { return !keeps(kDiscarded) && !keeps(kCut) && !keeps(kSetAside); },
+                     20'000);
   }
 
   std::string verdict() { return verdict_of(machine(0).node().modules()).describe(); }
@@ -91,6 +93,24 @@ TEST_CASE("kept files: only copies stay, and a notice names them", "[server]") {
   CHECK(members.run_until([&] { return has(members.verdict(), "damaged-2 in the data"); }));
   REQUIRE(members.disk().remove(members.path_of(kDamaged)));
   CHECK(members.run_until([&] { return !has(members.verdict(), "writes-set-aside"); }));
+}
+
+TEST_CASE("kept files: a standalone node keeps a cut tail while a loss is open", "[server]") {
+  DurableMachine machine;
+  machine.set("appendfsync", "everysec");
+  machine.set("restore-retention", "2");
+  REQUIRE(machine.start());
+  machine.crash();
+  const std::string path = std::string(DurableMachine::kDirectory) + "/" + std::string(kCut);
+  machine.disk().put(path, "a value");
+  REQUIRE(machine.start());
+  machine.advance_ms(8'000);
+  CHECK(has(verdict_of(machine.node().modules()).describe(), kCut));
+  REQUIRE(machine.disk().content(path));
+  REQUIRE(machine.ask({"CLUSTER", "ACKNOWLEDGE"}) == "+OK\r\n");
+  machine.advance_ms(3'000);
+  CHECK_FALSE(machine.disk().content(path));
+  CHECK_FALSE(has(verdict_of(machine.node().modules()).describe(), "writes-set-aside"));
 }
 
 }  // namespace
