@@ -6,7 +6,6 @@ import os
 import pathlib
 import shutil
 import tempfile
-import time
 import unittest
 
 from support import bare_debian, booted_debian, namespaces
@@ -62,9 +61,9 @@ class UnderSystemd(Networked):
         config.write_text(settings)
         self.change_address("del")
         machine.boot(place)
-        wait_until(lambda: self.unit("MainPID") != "0", "the node starts", START_S, 0.2)
-        time.sleep(2)
-        self.assertIn(place.address, machine.run("quoris", "probe"))
+        wait_until(lambda: place.address in machine.run("sh", "-c", "quoris probe || true"),
+                   "the node waits for its address", START_S, 0.2)
+        machine.run("quoris", "probe", "live")
         self.change_address("add")
         self.connect().call("SET", "key", "value")
         self.assertEqual(self.unit("NRestarts"), "0")
@@ -147,7 +146,8 @@ class UnderPodman(Networked):
         place = self.plug_in()
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="quoris-test-"))
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-        flags = self.cgroup_flags()
+        # By default podman raises these limits, which needs CAP_SYS_RESOURCE.
+        flags = [*self.cgroup_flags(), "--ulimit=nofile=4096", "--ulimit=nproc=4096"]
         self.addCleanup(self.podman, "rm", "--all", "--force", "--time=0")
         self.build_image()
         self.change_address("del")

@@ -111,6 +111,13 @@ def pack_killed(server, name, found):
     pack(name, {"data": server.folder}, found)
 
 
+def pack_killed_members(nodes, name, found):
+    for node in nodes.nodes:
+        node.kill()
+    pack(name, {node.name: node.data for node in nodes.nodes},
+         {node.name: found for node in nodes.nodes})
+
+
 def without_owner(member):
     member.uid = member.gid = 0
     member.uname = member.gname = ""
@@ -220,10 +227,7 @@ def make_transaction(program, name):
             for node in others:
                 node.hold()
         assert int(sequencer.info("transactions")["transaction_commit_records"]) == 1
-        for node in nodes.nodes:
-            node.kill()
-        pack(name, {node.name: node.data for node in nodes.nodes},
-             {node.name: found for node in nodes.nodes})
+        pack_killed_members(nodes, name, found)
     finally:
         model.stop()
         nodes.remove()
@@ -296,10 +300,7 @@ def make_growable(program, name, splits=False, arguments=()):
             save(nodes.up[0].client())
             fill_two_databases(nodes.up[0], "the partitions")
         found = contents(nodes.up[0].client())
-        for node in nodes.nodes:
-            node.kill()
-        pack(name, {node.name: node.data for node in nodes.nodes},
-             {node.name: found for node in nodes.nodes})
+        pack_killed_members(nodes, name, found)
     finally:
         nodes.remove()
 
@@ -414,10 +415,7 @@ def make_shared_deletions(program, name):
     try:
         nodes.start(MEMBERS)
         found = delete_users(nodes.up[0].client())
-        for node in nodes.nodes:
-            node.kill()
-        pack(name, {node.name: node.data for node in nodes.nodes},
-             {node.name: found for node in nodes.nodes})
+        pack_killed_members(nodes, name, found)
     finally:
         nodes.remove()
 
@@ -453,10 +451,7 @@ def make_journals(program, name):
         nodes.start(MEMBERS)
         nodes.wait_settled()
         found = fill_journal(nodes.up[0])
-        for node in nodes.nodes:
-            node.kill()
-        pack(name, {node.name: node.data for node in nodes.nodes},
-             {node.name: found for node in nodes.nodes})
+        pack_killed_members(nodes, name, found)
     finally:
         nodes.remove()
 
