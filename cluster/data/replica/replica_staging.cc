@@ -22,8 +22,9 @@ constexpr uint64_t kStagingRetryUs = 2'000'000;
 // The number of queued changes that one call of work() applies.
 constexpr size_t kChangesAtOnce = 1'000;
 
-// The cost of installing one batch, in key lookups.
+// The cost of installing a full batch, in key lookups, and of the bytes of a smaller one.
 constexpr size_t kLookupsPerBatch = 8'000;
+constexpr size_t kAppliedBytesPerLookup = 4;
 
 // The cost of writing or skipping a batch in the installation file.
 constexpr size_t kLookupsPerFileAccess = 16;
@@ -211,8 +212,11 @@ Replica::Worked Replica::continue_installation(NodeNumber primary) {
     const std::optional<size_t> bytes = installation_->file_only_bytes();
     if (bytes && !QUORIS_PLANTED("data: each access to an installation file takes a turn"))
       return {.lookups = kLookupsPerFileAccess + *bytes / kFileBytesPerLookup};
-    // A batch has fewer keys than bytes, so a turn can take several under a small limit.
-    return {.lookups = std::clamp<size_t>(context_.staging().limit(), 1, kLookupsPerBatch)};
+    // Small batches share a turn. Otherwise a small limit would mean a turn for each key.
+    const size_t applied = installation_->applied_bytes();
+    const size_t lookups =
+        applied > 0 ? applied / kAppliedBytesPerLookup : context_.staging().limit();
+    return {.lookups = std::clamp<size_t>(lookups, 1, kLookupsPerBatch)};
   }
   const bool was_committed = std::exchange(installation_, nullptr)->is_promised();
   const bool was_late = phase_ == Phase::installing_late;

@@ -45,6 +45,7 @@ bool Installation::is_queued() const {
 Installation::State Installation::step(ReplicaState& state, int64_t now_ms) {
   if (!area_.has_log_room()) return State::waiting;
   file_only_bytes_.reset();
+  applied_bytes_ = 0;
   if (saver_ != nullptr) return save_discarded();
   replica_store_.begin();
   State progress = State::going_on;
@@ -157,6 +158,7 @@ Installation::State Installation::install(ReplicaState& state, int64_t now_ms) {
   }
   if (!is_applied && !replica_store_.apply(index_, bytes)) return State::failed;
   area_.note_logged(bytes.size());
+  applied_bytes_ = static_cast<uint32_t>(std::min<size_t>(bytes.size(), UINT32_MAX));
   if (!removes_early || QUORIS_PLANTED("data: an installation drops writes to remove keys early")) {
     promise_.next = record->next;
   }

@@ -44,6 +44,9 @@ class Installation {
   // Returns how many bytes the last step has written to the file, if it has changed no keys.
   [[nodiscard]] std::optional<size_t> file_only_bytes() const { return file_only_bytes_; }
 
+  // Returns the size of the batch that the last step has applied, or 0.
+  [[nodiscard]] size_t applied_bytes() const { return applied_bytes_; }
+
   // Returns true once the commit record is logged. From then on the installation has to finish.
   [[nodiscard]] bool is_promised() const { return is_promised_; }
 
@@ -109,6 +112,7 @@ class Installation {
   std::optional<uint64_t> unreadable_since_us_;
   std::optional<size_t> file_only_bytes_;
   bool is_promised_ = false;
+  uint32_t applied_bytes_ = 0;
 };
 
 }  // namespace quoris::data

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <functional>
+#include <map>
+#include <ranges>
 #include <set>
 
 #include "persistence/mutation_codec.h"
@@ -218,6 +220,16 @@ TEST_CASE("staging: only applying a batch takes a whole turn", "[data]") {
   };
   pair.finish();
   CHECK(longest_gap < 10);
+}
+
+TEST_CASE("staging: the tiny batches of a small limit share a turn", "[data]") {
+  Pair pair(1);
+  pair.receiver.replicator->set_staging_limit(200);
+  pair.fill("new", kKeys, 50);
+  std::map<size_t, size_t> batches_by_turn;
+  pair.after_batch = [&] { ++batches_by_turn[pair.turns]; };
+  pair.finish();
+  CHECK(std::ranges::max(batches_by_turn | std::views::values) > kKeys / 4);
 }
 
 TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {
