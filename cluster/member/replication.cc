@@ -45,6 +45,8 @@ constexpr uint64_t kIdleAfterUs = 1'000'000;
 // The most bytes of frames that are buffered before begin(); the rest are dropped. A larger buffer
 // costs memory while the node loads its data, but other nodes have less to resend.
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
+// The senders of further barriers ask again.
+constexpr size_t kEarlyBarriersMax = 1'024;
 
 // Tiny resync sizes for the simulator, so that every resync takes many messages and turns.
 constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
@@ -605,7 +607,8 @@ void Replication::queue_notification(Notification notification) {
 }
 
 std::vector<Notification> Replication::take_notifications() {
-  if (message_order_->has_held()) message_order_->release(clock_us(), notifications_);
+  if (has_begun() && message_order_->has_held())
+    message_order_->release(clock_us(), notifications_);
   return std::exchange(notifications_, {});
 }
 
@@ -663,6 +666,11 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   if (auto* notification = std::get_if<Notification>(&*message)) {
     if (!has_begun()) {
       message_tally_->take(*notification, clock_us());  // there is no subscriber to miss it yet
+      // A loading node accepts logins, so it has to confirm revocations.
+      if (notification->kind == Notification::Kind::barrier &&
+          notifications_.size() < kEarlyBarriersMax) {
+        notifications_.push_back(std::move(*notification));
+      }
       return ok();
     }
     if (routes_->take(from.number, *notification)) {

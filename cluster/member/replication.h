@@ -2,7 +2,7 @@
 //
 // It exists from startup, but is idle until begin(): the node must have joined, the map must say
 // that the cluster shares data, and the data must be loaded from disk. Frames that arrive earlier
-// are buffered up to a limit. Early notifications are dropped.
+// are buffered up to a limit. Early notifications other than barriers are dropped.
 //
 // The node drives it. Events from Member are only queued. In the node's next turn, receive()
 // handles them, which may run commands; run() executes the commands of local clients; and the end

@@ -26,6 +26,7 @@ enum class Feature : uint8_t {
   stored_adopted_users,
   // Gates for rolling upgrades.
   slow_disk_reports,  // the message SlowDisk
+  early_revocations,  // a member confirms a revocation while it loads its data
 };
 
 // The version of project() in CMakeLists.txt.

@@ -58,6 +58,9 @@ class MapUsers {
               std::function<void(resp::ReplyWriter&)> reply = {},
               std::span<const topology::SetSetting> records = {});
 
+  // Returns the version of the map whose users are in force.
+  [[nodiscard]] LogIndex seen() const { return seen_; }
+
   [[nodiscard]] const access::UserConfiguration& started_with() const { return started_with_; }
 
  private:

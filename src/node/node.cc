@@ -382,6 +382,7 @@ void Node::tick() {
   }
   if (map_watch_ != nullptr) {
     map_watch_->users.refresh();  // also where nobody asks anything
+    if (!shared_data_->has_begun()) cluster_admin_->answer_while_loading(*shared_data_);
     map_watch_->declared.tick();
   }
   if (runtime_.cluster() != nullptr) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "base/field_codec.h"
@@ -11,6 +12,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/map_keys.h"
 #include "routing/shared_data.h"
 #include "server/exec/node_context.h"
@@ -54,6 +56,31 @@ struct BarrierWait {
   bool is_second_round = false;
 };
 
+bool concerns_users(const std::vector<std::string>& settings) {
+  return std::ranges::contains(settings, topology::kUsersSetting.name);
+}
+
+// Returns the members that have yet to pass. A member that is loading, and so may still be down in
+// the map, has no data to wait for. But it accepts logins.
+std::vector<NodeNumber> unconfirmed_members(const BarrierWait& wait) {
+  std::vector<NodeNumber> missing = missing_members(wait.node, wait.passed);
+  if (!concerns_users(wait.barrier.settings) ||
+      QUORIS_PLANTED("users: a revocation skips a loading member")) {
+    return missing;
+  }
+  const member::Member& cluster = *wait.node.runtime.cluster();
+  const auto statuses = cluster.view().statuses;
+  for (const auto& [member, status] : std::views::zip(cluster.map().members, statuses)) {
+    const bool is_reachable = status.is_linked && cluster.details(member.number).down_us == 0;
+    if (is_reachable && topology::supports(member, topology::Feature::early_revocations) &&
+        !std::ranges::contains(wait.passed, member.number) &&
+        !std::ranges::contains(missing, member.number)) {
+      missing.push_back(member.number);
+    }
+  }
+  return missing;
+}
+
 bool has_unfinished_writes(SharedData& shared) {
   const member::TransactionStats transactions = shared.replication().transaction_stats();
   return shared.router().driver().has_open_writes() ||
@@ -89,7 +116,7 @@ void on_barrier_answers(const std::shared_ptr<BarrierWait>& wait,
         fmt::format("{} failed ({})", member_names(node, {&answer->node, 1}), answer->failure));
   }
   if (wait->barrier.is_obsolete && wait->barrier.is_obsolete()) return wait->barrier.done({});
-  const std::vector<NodeNumber> missing = missing_members(node, wait->passed);
+  const std::vector<NodeNumber> missing = unconfirmed_members(*wait);
   if (!missing.empty()) {
     if (node.runtime.env().clock.monotonic_ns() < wait->deadline_ns) {
       return schedule_barrier_poll(wait, kBarrierPollUs);
@@ -106,9 +133,10 @@ void on_barrier_answers(const std::shared_ptr<BarrierWait>& wait,
 void poll_barrier(const std::shared_ptr<BarrierWait>& wait) {
   SharedData* const shared = wait->node.shared_data;
   if (shared == nullptr) return on_barrier_answers(wait, {});  // this node is still loading
-  NodeQueries& queries = shared->node_queries();
-  queries.ask(
-      member::Notification::Kind::barrier, wait->query, queries.answering_nodes(),
+  const std::vector<NodeNumber> missing = unconfirmed_members(*wait);
+  if (missing.empty()) return on_barrier_answers(wait, {});
+  shared->node_queries().ask(
+      member::Notification::Kind::barrier, wait->query, missing,
       [wait](const std::vector<std::string>& answers) { on_barrier_answers(wait, answers); });
 }
 
@@ -146,11 +174,10 @@ std::function<void(const ChangeDone&)> await_revocation(ContextOf<NodeView> cont
   };
 }
 
-void answer_barrier(NodeView& node, const member::Notification& question,
+void answer_barrier(NodeView& node, SharedData& shared, const member::Notification& question,
                     const AppliedMap& applied) {
   const auto query = decode_fields<BarrierQuery>(question.subject);
-  if (!query) return;
-  SharedData& shared = *node.shared_data;
+  if (!query || (!shared.has_begun() && !concerns_users(query->settings))) return;
   BarrierAnswer answer{.node = node.runtime.cluster()->number(),
                        .has_passed = applied.version >= query->version,
                        .failure = {}};
@@ -162,7 +189,7 @@ void answer_barrier(NodeView& node, const member::Notification& question,
     if (answer.failure.empty()) answer.failure = applied.failure(name);
   }
   member::Member& cluster = *node.runtime.cluster();
-  if (std::ranges::contains(query->settings, topology::kUsersSetting.name) &&
+  if (concerns_users(query->settings) &&
       !QUORIS_PLANTED("users: a revocation is acknowledged before it is on disk") &&
       !cluster.persist_map(query->version)) {
     if (cluster.is_raft_disk_failing()) {

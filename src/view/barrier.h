@@ -17,6 +17,7 @@
 
 namespace quoris::server {
 
+class SharedData;
 struct NodeView;
 
 struct Barrier {
@@ -43,8 +44,8 @@ void await_barrier(NodeView& node, Barrier barrier);
 [[nodiscard]] std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context);
 
 // Returns a sequel for change_map() that waits until the other members have the changed users on
-// disk, so that no power cut brings a revoked login back. It fails if a member that is up does not
-// confirm that.
+// disk, so that no power cut brings a revoked login back. It fails if a member that is up or
+// reachable does not confirm that.
 [[nodiscard]] std::function<void(const ChangeDone&)> await_revocation(ContextOf<NodeView> context);
 
 // How far this node has put the cluster map in force.
@@ -54,7 +55,8 @@ struct AppliedMap {
   std::function<std::string(const std::string& name)> failure;
 };
 
-void answer_barrier(NodeView& node, const member::Notification& question,
+// Before `shared` has begun, it answers only about users.
+void answer_barrier(NodeView& node, SharedData& shared, const member::Notification& question,
                     const AppliedMap& applied);
 
 }  // namespace quoris::server

@@ -132,6 +132,7 @@ class DurableMachine {
   sim::SimRng rng;
   std::span<const command::CommandSpec> more_commands;  // of lives that begin
   member::Member* cluster = nullptr;                    // the same
+  bool never_loads = false;                             // the same
 
  private:
   struct Life {
@@ -148,7 +149,7 @@ class DurableMachine {
                 .directory = directory.get(),
                 .cluster = machine.cluster,
                 .more_commands = machine.more_commands}) {
-      node.start();
+      if (!machine.never_loads) node.start();
     }
 
     static std::unique_ptr<persistence::DataDirectory> open(DurableMachine& machine) {

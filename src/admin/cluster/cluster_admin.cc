@@ -38,7 +38,16 @@ void ClusterAdmin::on_barrier(const member::Notification& question) {
   pause_.refresh();
   const MapConfig& config = node_.map_watch->config;
   const auto failure = [&config](const std::string& name) { return config.failure(name); };
-  answer_barrier(node_, question, {.version = config.seen(), .failure = failure});
+  answer_barrier(node_, *node_.shared_data, question,
+                 {.version = config.seen(), .failure = failure});
+}
+
+void ClusterAdmin::answer_while_loading(SharedData& shared) {
+  for (const member::Notification& question : shared.replication().take_notifications()) {
+    answer_barrier(node_, shared, question,
+                   {.version = node_.map_watch->users.seen(),
+                    .failure = [](const std::string& /*name*/) { return std::string(); }});
+  }
 }
 
 void ClusterAdmin::refresh() {

@@ -31,6 +31,9 @@ class ClusterAdmin final : public ClusterObserver {
 
   void refresh() override;
 
+  // Confirms revocations. REQUIRES: `shared` has not begun.
+  void answer_while_loading(SharedData& shared);
+
  private:
   void on_barrier(const member::Notification& question);
 

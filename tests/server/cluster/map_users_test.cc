@@ -52,6 +52,24 @@ TEST_CASE("users of a cluster: a revocation is on all disks at its reply", "[ser
   check_disks();
 }
 
+TEST_CASE("users of a cluster: a revocation waits for a member that is loading",
+          "[server][rights]") {
+  fails_with("users: a revocation skips a loading member");
+  ThreeMembers members;
+  REQUIRE(members.ask(0, {"ACL", "SETUSER", "bob", "on", ">secret"}) == "+OK\r\n");
+  members.kill(2);
+  members.run(GENERATE(0U, 4'000U));  // the longer outage marks it as down
+  members.machine(2).never_loads = true;
+  REQUIRE_FALSE(members.begin_life(2));
+  members.world.node(2).member().set_loading(true);
+  members.run(6'000);
+  CHECK(members.ask(0, {"ACL", "DELUSER", "bob"}) == ":1\r\n");
+  REQUIRE(members.machine(2).node().shared_data() == nullptr);
+  CHECK(members.machine(2).node().modules().exec.rights().find("bob") == nullptr);
+  CHECK(members.world.control(2).storage()->durable_commit() >=
+        members.world.node(0).member().map().version);
+}
+
 TEST_CASE("users of a cluster: concurrent deletions are all stored", "[server][rights]") {
   ThreeMembers members;
   std::deque<InlineClient> clients;
