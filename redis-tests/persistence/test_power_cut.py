@@ -26,6 +26,20 @@ def durable(name, content):
     sync_directory()
     return handle
 """
+AIO = """
+import ctypes, platform, struct
+SETUP, GETEVENTS, SUBMIT = {"x86_64": (206, 208, 209), "aarch64": (0, 4, 2)}[platform.machine()]
+def call(*words):
+    return ctypes.CDLL(None).syscall(*(ctypes.c_long(w) if type(w) is int else w for w in words))
+context, buffer = ctypes.c_ulong(), ctypes.create_string_buffer(64)
+assert call(SETUP, 1, ctypes.byref(context)) == 0
+def submit(handle, data, offset):
+    buffer.value = data
+    block = struct.pack("16xHhIQQq16x", 1, 0, handle, ctypes.addressof(buffer), len(data), offset)
+    assert call(SUBMIT, context, 1, ctypes.byref(ctypes.c_char_p(block))) == 1
+def reap():
+    assert call(GETEVENTS, context, 1, 1, ctypes.create_string_buffer(32), None) == 1
+"""
 
 
 class Cuts(unittest.TestCase):
@@ -78,6 +92,16 @@ class Cuts(unittest.TestCase):
                          "os.pwritev(a, [b'y', b'z'], 6); os.ftruncate(a, 9); os.fdatasync(a); "
                          "os.ftruncate(a, 4); os.lseek(a, 4, 0); os.writev(a, [b'A', b'B']); "
                          "os.fsync(a)", a=b"012xAB")
+
+    def test_a_synced_write_covers_only_its_own_range(self):
+        self.assert_left("a = durable('a', b'0123'); os.pwrite(a, b'x', 0); "
+                         "os.pwrite(file('a', os.O_RDWR | os.O_DSYNC), b'y', 2)", a=b"01y3")
+
+    def test_a_write_by_aio_needs_o_dsync_and_its_completion(self):
+        program = AIO + "durable('a', b'0123'); a = file('a', os.O_RDWR | os.O_DSYNC)\n"
+        self.assert_left(program + "submit(a, b'x', 1); reap()", a=b"0x23")
+        self.assert_left(program + "submit(a, b'x', 1)", a=b"0123")
+        self.assert_left(program + "submit(file('a'), b'x', 1); reap()", a=b"0123")
 
     def test_a_new_file_needs_its_directory_synced(self):
         self.assert_left("a = file('a'); os.write(a, b'x'); os.fsync(a)")

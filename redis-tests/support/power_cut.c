@@ -18,18 +18,23 @@
  * what the file has grown by.
  * Writes are seen in write, pwrite, writev, pwritev and ftruncate; what stdio writes into a file is
  * seen as far as the file grows. What an fsync covers is what was written before it was called.
- * Not known: mmap, O_SYNC, io_uring, renamed directories.
+ * A pwrite or a write by Linux AIO to a descriptor with O_DSYNC makes only its own range durable,
+ * and only once the process has learnt of its success. AIO is seen if it is called by syscall().
+ * Not known: mmap, other writes with O_DSYNC, io_uring, renamed directories.
  *
  * Also: /proc/sys/kernel/random/boot_id reads as POWER_CUT_BOOT_ID, if that is set. And a file
  * POWER_CUT_SIDE/faults makes calls on those files fail or slow: lines `write|sync <errno> <ms>`,
  * errno 0 for slow only, ms -1 to wait until that file is removed.
- * A write that fails takes half of its bytes first, call by call.
+ * A write that fails takes half of its bytes first, call by call. A write with O_DSYNC takes all,
+ * and meets both kinds of fault. A slow one would block io_submit, which answers EAGAIN instead.
+ * With POWER_CUT_REFUSE set to `io_setup`, `io_submit` or `O_DIRECT`, that is refused.
  */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/aio_abi.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -39,12 +44,14 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #define PATH_BYTES 4096
 #define FILES_MAX 65536 /* a power of two; files synced in one life of the process */
 #define COPY_BYTES (256 * 1024)
+#define AIO_WRITES_MAX 16 /* in flight */
 #define BOOT_ID_PATH "/proc/sys/kernel/random/boot_id"
 
 /* The next definition of a function, libc's, found once. */
@@ -62,10 +69,12 @@ REAL(int, ftruncate64, int, off64_t)
 REAL(int, fsync, int)
 REAL(int, fdatasync, int)
 REAL(int, openat64, int, const char*, int, ...)
+REAL(long, syscall, long, ...)
 
 static const char* directory; /* null: nothing is recorded */
 static const char* side;
 static const char* boot_id; /* null: the machine's own */
+static const char* refused = "";
 
 /* Of each file that this process has synced: the first so many bytes of synced/<inode> are those of
  * the file, and so are those from `changed_end` to `size`. inode 0: a free place. */
@@ -191,6 +200,7 @@ __attribute__((constructor)) static void begin(void) {
   /* Copies: some programs write their title over the environment. */
   const char *watched = getenv("POWER_CUT_DIRECTORY"), *beside = getenv("POWER_CUT_SIDE");
   if (getenv("POWER_CUT_BOOT_ID")) boot_id = strdup(getenv("POWER_CUT_BOOT_ID"));
+  if (getenv("POWER_CUT_REFUSE")) refused = strdup(getenv("POWER_CUT_REFUSE"));
   if (!beside || !watched) return;
   side = strdup(beside);
   directory = realpath(watched, NULL);
@@ -249,27 +259,37 @@ static void changed(int fd, off64_t offset, off64_t end) {
   errno = error;
 }
 
+struct fault {
+  int error, wait_ms;
+};
+
+/* Zeros if the call has no fault. */
+static struct fault fault_of(const char* call, int fd) {
+  struct stat64 state;
+  struct fault fault = {0, 0};
+  char path[PATH_BYTES], name[16];
+  if (!directory || fstat64(fd, &state) != 0 || S_ISSOCK(state.st_mode)) return fault;
+  snprintf(path, sizeof path, "%s/faults", side);
+  FILE* faults = access(path, F_OK) == 0 && is_watched(fd) ? fopen(path, "re") : NULL;
+  if (!faults) return fault;
+  for (struct fault line; fscanf(faults, "%15s %d %d", name, &line.error, &line.wait_ms) == 3;) {
+    if (strcmp(name, call) == 0) fault = line;
+  }
+  fclose(faults);
+  return fault;
+}
+
 /* True if the call is to fail, with errno set; a slow one has waited. */
 static bool has_fault(const char* call, int fd) {
-  struct stat64 state;
-  char path[PATH_BYTES], name[16];
-  if (!directory || fstat64(fd, &state) != 0 || S_ISSOCK(state.st_mode)) return false;
-  snprintf(path, sizeof path, "%s/faults", side);
-  if (access(path, F_OK) != 0 || !is_watched(fd)) return false;
-  FILE* faults = fopen(path, "re");
-  if (!faults) return false;
-  bool fails = false;
-  for (int error, wait_ms; fscanf(faults, "%15s %d %d", name, &error, &wait_ms) == 3;) {
-    if (strcmp(name, call) != 0) continue;
-    while (wait_ms < 0 && access(path, F_OK) == 0) usleep(1000);
-    if (wait_ms > 0) usleep((useconds_t)wait_ms * 1000);
-    if ((fails = error != 0)) errno = error;
-    break;
+  const struct fault fault = fault_of(call, fd);
+  if (fault.wait_ms > 0) usleep((useconds_t)fault.wait_ms * 1000);
+  if (fault.wait_ms < 0) {
+    char path[PATH_BYTES];
+    snprintf(path, sizeof path, "%s/faults", side);
+    while (access(path, F_OK) == 0) usleep(1000);
   }
-  const int error = errno;
-  fclose(faults);
-  errno = error;
-  return fails;
+  if (fault.error != 0) errno = fault.error;
+  return fault.error != 0;
 }
 
 /* --- writes ----------------------------------------------------------------------------------- */
@@ -319,8 +339,34 @@ ssize_t writev(int fd, const struct iovec* pieces, int count) {
   return written_here(fd, real_writev(fd, pieces, count));
 }
 
+static bool syncs_writes(int fd) {
+  const int flags = directory ? fcntl(fd, F_GETFL) : -1;
+  return flags >= 0 && (flags & O_DSYNC) != 0 && is_watched(fd);
+}
+
+/* It copies from the caller's memory, because a read would bring the range into the page cache. */
+static void record_range(int fd, const void* data, size_t size, off64_t at) {
+  char path[PATH_BYTES];
+  struct stat64 state;
+  snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+  if (fstat64(fd, &state) != 0) die("cannot find", path);
+  pin(path, state.st_ino);
+  side_path(path, "synced", state.st_ino);
+  const int to = real_openat64(AT_FDCWD, path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (to < 0 || real_pwrite64(to, data, size, at) != (ssize_t)size) die("cannot write", path);
+  close(to);
+}
+
+static ssize_t write_synced(int fd, const void* data, size_t size, off64_t at) {
+  const ssize_t written = real_pwrite64(fd, data, size, at);
+  if (written < 0 || has_fault("write", fd) || has_fault("sync", fd)) return -1;
+  record_range(fd, data, (size_t)written, at);
+  return written;
+}
+
 ssize_t pwrite64(int fd, const void* data, size_t size, off64_t at) {
   find_pwrite64();
+  if (syncs_writes(fd)) return write_synced(fd, data, size, at);
   return refuses(fd, &size) ? -1 : written_at(fd, real_pwrite64(fd, data, size, at), at);
 }
 
@@ -357,6 +403,74 @@ int ftruncate64(int fd, off64_t size) {
 }
 
 int ftruncate(int fd, off_t size) { return ftruncate64(fd, size); }
+
+/* --- Linux AIO -------------------------------------------------------------------------------- */
+
+/* The writes to watched files that are in flight; a free place has no bytes. Only one thread may
+ * use AIO. */
+static struct aio_write {
+  aio_context_t context;
+  struct iocb block;
+  int error; /* of a fault */
+} aio_writes[AIO_WRITES_MAX];
+
+static long submit_one(aio_context_t context, struct iocb* block) {
+  const int fd = (int)block->aio_fildes;
+  if (block->aio_lio_opcode != IOCB_CMD_PWRITE || !directory || !is_watched(fd)) {
+    return real_syscall(SYS_io_submit, context, 1L, &block);
+  }
+  const struct fault write = fault_of("write", fd), sync = fault_of("sync", fd);
+  if (write.wait_ms != 0 || sync.wait_ms != 0) return errno = EAGAIN, -1;
+  struct aio_write* place = aio_writes;
+  while (place->block.aio_nbytes != 0) {
+    if (++place == aio_writes + AIO_WRITES_MAX) die("too many writes in flight below", directory);
+  }
+  if (real_syscall(SYS_io_submit, context, 1L, &block) != 1) return -1;
+  *place = (struct aio_write){context, *block, write.error != 0 ? write.error : sync.error};
+  return 1;
+}
+
+static void complete_one(aio_context_t context, struct io_event* event) {
+  for (struct aio_write* each = aio_writes; each < aio_writes + AIO_WRITES_MAX; ++each) {
+    struct iocb* block = &each->block;
+    if (block->aio_nbytes == 0 || each->context != context || block->aio_data != event->data) {
+      continue;
+    }
+    const int fd = (int)block->aio_fildes;
+    if (each->error != 0) {
+      event->res = -each->error;
+    } else if (event->res > 0 && syncs_writes(fd)) {
+      record_range(fd, (void*)(uintptr_t)block->aio_buf, (size_t)event->res, block->aio_offset);
+    } else {
+      written_at(fd, event->res, block->aio_offset);
+    }
+    block->aio_nbytes = 0;
+    return;
+  }
+}
+
+long syscall(long number, ...) {
+  long word[6];
+  va_list arguments;
+  va_start(arguments, number);
+  for (int i = 0; i < 6; ++i) word[i] = va_arg(arguments, long);
+  va_end(arguments);
+  find_syscall();
+  if ((number == SYS_io_setup && strcmp(refused, "io_setup") == 0) ||
+      (number == SYS_io_submit && strcmp(refused, "io_submit") == 0)) {
+    return errno = EPERM, -1;
+  }
+  if (number == SYS_io_submit) {
+    long taken = 0;
+    while (taken < word[1] && submit_one(word[0], ((struct iocb**)word[2])[taken]) == 1) ++taken;
+    return taken > 0 ? taken : -1;
+  }
+  const long result = real_syscall(number, word[0], word[1], word[2], word[3], word[4], word[5]);
+  for (long i = 0; number == SYS_io_getevents && i < result; ++i) {
+    complete_one(word[0], (struct io_event*)word[3] + i);
+  }
+  return result;
+}
 
 /* --- syncs ------------------------------------------------------------------------------------ */
 
@@ -438,6 +552,7 @@ static int open_any(int at, const char* path, int flags, va_list arguments) {
   const bool has_mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE;
   const mode_t mode = has_mode ? va_arg(arguments, mode_t) : 0;
   if (boot_id && strcmp(path, BOOT_ID_PATH) == 0) return open_boot_id();
+  if ((flags & O_DIRECT) != 0 && strcmp(refused, "O_DIRECT") == 0) return errno = EINVAL, -1;
   return real_openat64(at, path, flags, mode);
 }
 

@@ -2,7 +2,7 @@
 
 A process that runs with `PowerCut.environment()` has power_cut.so before libc, which records what
 its fsyncs cover (power_cut.c says how). After it was killed, `cut()` leaves of its directory what a
-power cut may leave. Not for servers that map files into memory or write with O_SYNC.
+power cut may leave. Not for servers that map files into memory.
 """
 
 import glob
