@@ -4,6 +4,7 @@
 #include <map>
 
 #include "admin/rows/rows.h"
+#include "server/settings/cgroups.h"
 #include "server/settings/command_line.h"
 
 namespace quoris::server::container_values_test {
@@ -11,15 +12,19 @@ namespace {
 
 using Files = std::map<std::string, std::string>;
 
-// Returns the setting's value after a start with these variables, or "refused".
-std::string started(std::string_view name, const std::vector<std::string>& environment,
-                    const Files& files = {}) {
+ConfigFiles reader_of(const Files& files) {
   const auto read = [&files](const std::string& path) -> Result<std::string> {
     if (!files.contains(path)) return Error{Errc::not_found, "no such file"};
     return files.at(path);
   };
+  return {.read = read, .match = nullptr};
+}
+
+// Returns the setting's value after a start with these variables, or "refused".
+std::string started(std::string_view name, const std::vector<std::string>& environment,
+                    const Files& files = {}) {
   std::vector<Assignment> assignments = parse_environment(environment);
-  resolve_container_values(assignments, {.read = read, .match = nullptr});
+  resolve_container_values(assignments, reader_of(files));
   Settings settings{command_table()};
   if (!settings.apply_all(assignments)) return "refused";
   return format_setting(*find_setting(name), settings.values());
@@ -61,6 +66,18 @@ TEST_CASE("container values: a percentage refers to the lowest memory limit", "[
   CHECK(maxmemory("75%", files) == "750");
   for (const char* bad : {"0%", "101%", "-5%", "%"}) CHECK(maxmemory(bad, files) == "refused");
   CHECK(started("maxmemory-clients", {"QUORIS_MAXMEMORY_CLIENTS=5%"}, files) == "5%");
+}
+
+TEST_CASE("container values: the lowest CPU quota counts, in whole cores", "[settings]") {
+  Files files = {{"/proc/self/cgroup", "5:cpuset:/other\n3:cpu,cpuacct:/\n0::/pod/app\n"},
+                 {"/sys/fs/cgroup/pod/app/cpu.max", "max 100000\n"},
+                 {"/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n"},
+                 {"/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n"}};
+  CHECK(cores_in_quota(reader_of(files)) == UINT64_MAX);
+  files["/sys/fs/cgroup/pod/cpu.max"] = "200000 50000\n";
+  CHECK(cores_in_quota(reader_of(files)) == 4);
+  files["/sys/fs/cgroup/cpu/cpu.cfs_quota_us"] = "199000\n";
+  CHECK(cores_in_quota(reader_of(files)) == 1);
 }
 
 TEST_CASE("container values: a percentage in memory-limit follows the machine", "[settings]") {
