@@ -251,11 +251,27 @@ void AppendLog::set_memory_budget(uint64_t sync_bytes, uint64_t unsynced_max) {
   unsynced_max_ = unsynced_max;
 }
 
+bool AppendLog::prefers_direct(uint64_t bytes) const {
+  const Segment& segment = *segments_.back();
+  return segment.files.direct != nullptr && segment.prewritten > 0 &&
+         bytes <= DirectWrites::kBytesMax && direct_.is_advisable(clock_.monotonic_ns());
+}
+
+// Two writes that share a block can land in either order, and the older one lacks the frames of the
+// newer one. So nothing begins beside a direct write, and earlier jobs drain before it.
+size_t AppendLog::sync_depth() const {
+  if (options_.policy != SyncPolicy::always) return 1;
+  if (QUORIS_PLANTED("log: a direct write overlaps another write")) return pacer_.depth();
+  const bool is_writing_directly = !syncs_.empty() && syncs_.front()->is_direct;
+  if (is_writing_directly || prefers_direct(distance(submitted_, buffer_.sealed()))) return 1;
+  return pacer_.depth();
+}
+
 // Under `always`: starts a job for all that is in no fsync yet, as soon as the pacer lets it.
 void AppendLog::write_and_sync() {
   if (write_in_flight_ || syncing() == buffer_.sealed()) return;
   if (!syncs_.empty()) {
-    if (syncs_.size() >= pacer_.depth() || pace_timer_ != TimerId{0}) return;
+    if (syncs_.size() >= sync_depth() || pace_timer_ != TimerId{0}) return;
     const uint64_t since_us = (clock_.monotonic_ns() - syncs_.back()->began_ns) / kNsPerUs;
     if (since_us < pacer_.spacing_us()) {
       pace_timer_ = timers_.schedule(pacer_.spacing_us() - since_us, [this] {
@@ -305,6 +321,43 @@ void AppendLog::start_sync(LogPosition to, WriteTask write) {
   const SyncPtr sync = begin_sync(to);
   sync->write = std::move(write);
   sync->task = std::move(task);
+  if (!start_direct(sync)) start_job(sync);
+  if (sync->write.segment != nullptr) direct_.note_write(sync->write);
+}
+
+// A direct write syncs only its own blocks, so all earlier bytes and the name must be durable.
+bool AppendLog::start_direct(const SyncPtr& sync) {
+  const WriteTask& write = sync->write;
+  if (write.segment == nullptr || !write.segment->name_is_durable) return false;
+  if (write.at != synced_ && !QUORIS_PLANTED("log: a direct write overlaps another write")) {
+    return false;
+  }
+  if (!prefers_direct(distance(write.at, sync->to))) return false;
+  const DirectWrites::Blocks blocks = direct_.blocks_of(write);
+  if (blocks.pieces.empty()) return false;
+  const auto done = [self = self_.ref(), sync](const Status& status) {
+    if (AppendLog* const log = self.get()) log->on_direct_done(sync, status);
+  };
+  sync->is_direct =
+      disk_.submit_direct(*write.segment->files.direct, blocks.offset, blocks.pieces, done)
+          .has_value();
+  const uint64_t now_ns = clock_.monotonic_ns();
+  if (!sync->is_direct || now_ns - sync->began_ns > kSlowWriteNs) direct_.pause(now_ns);
+  return sync->is_direct;
+}
+
+void AppendLog::on_direct_done(const SyncPtr& sync, const Status& status) {
+  if (!status && status.error().code == Errc::unsupported) {
+    QUORIS_REACHED("log: a thread repeats a refused direct write");
+    sync->is_direct = false;
+    direct_.pause(clock_.monotonic_ns());
+    return start_job(sync);
+  }
+  if (status) ++figures_.direct_writes;
+  on_sync_done(*sync, status);
+}
+
+void AppendLog::start_job(const SyncPtr& sync) {
   Disk::LogJob job{.sync = [sync, &disk = disk_] { return sync->task.run(disk); }};
   if (sync->write.segment != nullptr) {
     job.write = [sync, &disk = disk_] { return sync->write.run(disk); };
@@ -346,6 +399,7 @@ void AppendLog::on_sync_done(Sync& sync, const Status& status) {
   const bool is_new_failure = !status && !sync.is_void;
   if (status) {
     pacer_.note(figures_.last_sync_us, sync.began_alone);
+    direct_.note_sync(figures_.last_sync_us, sync.is_direct, clock_.monotonic_ns());
   } else {
     sync.is_void = true;
     for (const SyncPtr& each : syncs_) {
@@ -589,7 +643,7 @@ LogFigures AppendLog::figures() const {
   figures.unwritten = distance(written_, buffer_.sealed());
   figures.unsynced = distance(synced_, buffer_.sealed());
   figures.segments = segments_.size();
-  figures.sync_depth = options_.policy == SyncPolicy::always ? pacer_.depth() : 1;
+  figures.sync_depth = static_cast<uint32_t>(sync_depth());
   figures.prewritten = prewritten();
   figures.sync_in_flight = !syncs_.empty();
   figures.failed = failed_;

@@ -6,7 +6,8 @@
 // and then syncs. Up to kSyncsMax jobs are in flight (SyncPacer); their writes run in order, so
 // that a kill leaves no hole, and only their fsyncs overlap. They take effect in order too, because
 // each syncs only the files of its own bytes. Once a run has written enough, its segments are
-// prewritten (SpareSegment), each larger than the last.
+// prewritten (SpareSegment), each larger than the last. On a fast disk, a direct write into that
+// space then replaces the job (DirectWrites). It overlaps no other write or fsync.
 // Under `every_second` a sync begins a second after the one before (sooner if much waits for it)
 // beside the writes; if it takes more than a second itself, acknowledged() stands still until it is
 // done, so that never more than two seconds' writes hang on it.
@@ -39,6 +40,7 @@
 
 #include "base/env.h"
 #include "base/weak_self.h"
+#include "persistence/direct_writes.h"
 #include "persistence/end_mark.h"
 #include "persistence/log_tasks.h"
 #include "persistence/spare_segment.h"
@@ -71,12 +73,13 @@ struct LogFigures {
   uint64_t delayed_syncs = 0;  // that took more than a second
   uint64_t last_sync_us = 0;   // how long it took, as the reactor saw it
   uint64_t total_sync_us = 0;
-  uint64_t sync_depth = 0;  // how many may be in flight
+  uint64_t direct_writes = 0;  // among the syncs
   uint64_t prewritten = 0;
   uint64_t failures = 0;
   bool sync_in_flight = false;
-  bool failed = false;     // now
-  std::string last_error;  // empty: never
+  bool failed = false;      // now
+  uint32_t sync_depth = 0;  // how many may be in flight
+  std::string last_error;   // empty: never
 };
 
 class AppendLog {
@@ -239,6 +242,7 @@ class AppendLog {
     uint64_t began_ns = 0;
     TimerId late_timer{0};
     bool began_alone = false;
+    bool is_direct = false;
     bool is_done = false;
     bool is_void = false;  // it has failed, or an earlier one has
   };
@@ -262,10 +266,15 @@ class AppendLog {
   // The position that is durable once the fsyncs in flight have succeeded.
   [[nodiscard]] LogPosition syncing() const { return syncs_.empty() ? synced_ : syncs_.back()->to; }
 
+  [[nodiscard]] bool prefers_direct(uint64_t bytes) const;
+  [[nodiscard]] size_t sync_depth() const;
   void write_and_sync();
   [[nodiscard]] bool sync_is_due() const;
   [[nodiscard]] SyncTask next_sync(LogPosition to);
   void start_sync(LogPosition to, WriteTask write);
+  [[nodiscard]] bool start_direct(const SyncPtr& sync);
+  void on_direct_done(const SyncPtr& sync, const Status& status);
+  void start_job(const SyncPtr& sync);
   [[nodiscard]] SyncPtr begin_sync(LogPosition to);
   void end_sync(Sync& sync);
   void on_sync_late();
@@ -343,6 +352,8 @@ class AppendLog {
   uint64_t window_bytes_;  // about a second of the disk's measured throughput
   std::optional<uint64_t> behind_since_ns_;
   uint64_t ticks_behind_ = 0;
+
+  DirectWrites direct_;
 };
 
 }  // namespace quoris::persistence

@@ -16,11 +16,14 @@ namespace quoris::persistence {
 // begin, but the disk has to serve more of them.
 inline constexpr size_t kSyncsMax = 4;
 
+inline constexpr std::array<char, Disk::kBlockBytes> kZeroBlock{};
+
 // Linux reports a failed writeback once to each descriptor that was open at the time. So each fsync
 // in flight has its own, and all are opened before the first write.
 struct SegmentFiles {
   std::unique_ptr<File> writing;
   std::array<std::unique_ptr<File>, kSyncsMax> syncing;
+  std::unique_ptr<File> direct;  // null unless the file is prewritten and allows direct I/O
 };
 
 struct Segment {

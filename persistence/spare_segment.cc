@@ -1,7 +1,6 @@
 #include "persistence/spare_segment.h"
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include "base/assert.h"
@@ -13,13 +12,11 @@ namespace {
 // Larger: the log's fsyncs wait longer behind a step. Smaller: the disk serves more fsyncs.
 constexpr uint64_t kPrewriteStepBytes = uint64_t{256} << 10;
 
-constexpr std::array<char, 4096> kZeroPage{};
-
 Status write_zeros(File& file, uint64_t from, uint64_t to) {
   if (from == to) return ok();
   std::vector<std::string_view> pieces;
-  for (uint64_t at = from; at < to; at += kZeroPage.size()) {
-    pieces.emplace_back(kZeroPage.data(), std::min<uint64_t>(kZeroPage.size(), to - at));
+  for (uint64_t at = from; at < to; at += kZeroBlock.size()) {
+    pieces.emplace_back(kZeroBlock.data(), std::min<uint64_t>(kZeroBlock.size(), to - at));
   }
   const Status written = file.write_at(from, pieces);
   return written ? file.sync() : written;
@@ -41,6 +38,10 @@ void SpareSegment::start_step() {
       [&disk = disk_, files = files_, path = path_, from = bytes_, to] {
         Status status = from == 0 ? create_segment(disk, path, *files) : ok();
         if (status) status = write_zeros(*files->writing, from, to);
+        if (status && from == 0 && to > 0) {
+          auto direct = disk.open(path, Disk::Open::write_device);
+          if (direct) files->direct = std::move(direct).value();
+        }
         if (!status) static_cast<void>(disk.remove(path));
         return status;
       },

@@ -4,6 +4,7 @@ the nodes become healthy without an operator. POWER_CUT_ROUNDS and POWER_CUT_SEE
 import itertools
 import os
 import random
+import tempfile
 import threading
 import time
 import unittest
@@ -17,6 +18,7 @@ SEED = int(os.environ.get("POWER_CUT_SEED", "1"))
 PAUSE_S = 0.004  # of a writer, between two requests
 WRITES_MIN = 20  # of each writer before a cut
 RECOVERY_S = 90.0
+DIRECT_WRITES_MIN = 10  # of each node, just before a cut
 
 
 class Writer(threading.Thread):
@@ -59,10 +61,17 @@ class PowerCuts(unittest.TestCase):
     def test_sharded(self):
         self.run_rounds(3, "--partitions", "16")
 
+    def volume(self):
+        return machines.Volume()
+
+    def await_moment(self, draw):
+        time.sleep(draw.random())
+
     def run_rounds(self, count, *arguments):
-        if reason := machines.why_not():
+        volume = self.volume()
+        if reason := machines.why_not(volume):
             self.skipTest(reason)
-        self.site = site = machines.Machines(count, *self.ARGUMENTS, *arguments)
+        self.site = site = machines.Machines(count, volume, *self.ARGUMENTS, *arguments)
         self.addCleanup(site.remove)
         for node in site.nodes:
             node.power_on()
@@ -82,7 +91,7 @@ class PowerCuts(unittest.TestCase):
             writer.start()
         site.wait(lambda: all(each.acknowledged >= WRITES_MIN for each in writers), "writes",
                   RECOVERY_S)
-        time.sleep(draw.random())
+        self.await_moment(draw)
         if draw.random() < 0.25:
             draw.choice(site.nodes).reply("BGSAVE")
             time.sleep(draw.random() / 50)
@@ -137,3 +146,31 @@ class PowerCuts(unittest.TestCase):
         for node in self.site.nodes:
             self.assertNotRegex(node.ask("INFO", "conditions"), "name=(possible-loss|not-durable)")
             self.assertNotRegex(node.output(), "may be lost|may have lost|writes are missing")
+
+
+class DirectOnExt4(PowerCuts):
+    """Each cut meets direct writes. The images are in memory, because those need a fast device."""
+
+    FILE_SYSTEM = "ext4"
+    test_sharded = None
+
+    def volume(self):
+        images = tempfile.TemporaryDirectory(prefix="quoris-test-", dir="/dev/shm")
+        return machines.Volume(self.FILE_SYSTEM, self.enterContext(images))
+
+    def await_moment(self, draw):
+        def counts():
+            return [int(node.info("persistence")["log_direct_writes"]) for node in self.site.nodes]
+
+        def all_write_directly():
+            before = counts()
+            time.sleep(0.1)
+            return all(new - old >= DIRECT_WRITES_MIN for old, new in zip(before, counts()))
+
+        self.site.nodes[0].reply("SET", "starts-prewriting", "v" * 40_000)
+        self.site.wait(all_write_directly, "all nodes write directly", RECOVERY_S)
+        time.sleep(draw.random() / 100)
+
+
+class DirectOnXfs(DirectOnExt4):
+    FILE_SYSTEM = "xfs"

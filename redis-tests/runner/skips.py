@@ -11,6 +11,7 @@ ALLOWED_SKIPS = {
         "test_package_booted.*", "test_probe.*_address"),
     "no netem here: *": ("test_cluster.Network.*",),
     "no loop devices here: *": ("test_real_power_cuts.*",),
+    "no fast disk with ext4 or XFS here: *": ("test_direct_writes.*",),
     "no IPv6 here: *": ("test_cluster.*",),
     "mount namespaces are not allowed here": ("test_settings.*.test_syslog", "test_small_volume.*"),
     "this kernel doesn't tell * huge pages": ("test_settings.*.test_huge_pages_*",),

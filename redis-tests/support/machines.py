@@ -12,6 +12,7 @@ import signal
 import struct
 import subprocess
 import tempfile
+import typing
 import uuid
 
 from support.cluster import Cluster, Node
@@ -28,13 +29,20 @@ BOOT = ["unshare", "--mount", "sh", "-ec", """
         """, "sh"]
 
 
-def make_volume(folder):
+class Volume(typing.NamedTuple):
+    file_system: str = FILE_SYSTEM
+    images: str | None = None  # a folder for the images, instead of each machine's own
+
+
+def make_volume(folder, volume):
     """Returns the words that run a command with a new file system at `data` in the folder."""
     image, data, boot_id = (os.path.join(folder, name) for name in ("image", "data", "boot-id"))
     os.mkdir(data)
+    if volume.images:
+        os.symlink(os.path.join(volume.images, os.path.basename(folder)), image)
     with open(image, "wb") as file:
         file.truncate(IMAGE_BYTES)
-    subprocess.run([f"mkfs.{FILE_SYSTEM}", "-q", image], check=True, capture_output=True)
+    subprocess.run([f"mkfs.{volume.file_system}", "-q", image], check=True, capture_output=True)
     renew_boot_id(folder)
     return [*BOOT, image, data, boot_id]
 
@@ -44,21 +52,21 @@ def renew_boot_id(folder):
         print(uuid.uuid4(), file=file)
 
 
-def why_not():
+def why_not(volume):
     """Returns why there can be no machines here, or None."""
     with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
         try:
-            subprocess.run([*make_volume(folder), "true"], check=True, capture_output=True)
+            subprocess.run([*make_volume(folder, volume), "true"], check=True, capture_output=True)
         except (OSError, subprocess.CalledProcessError) as error:
             return f"no loop devices here: {getattr(error, 'stderr', None) or error}"
     return None
 
 
 class Machine(Node):
-    def __init__(self, name, seeds, arguments, is_standalone):
+    def __init__(self, name, seeds, arguments, is_standalone, volume):
         super().__init__(name, seeds, arguments)
         self.is_standalone = is_standalone
-        self.prefix = make_volume(self.folder)
+        self.prefix = make_volume(self.folder, volume)
 
     def _command(self):
         if not self.is_standalone:
@@ -95,11 +103,11 @@ class Machine(Node):
 class Machines(Cluster):
     """A single machine is a standalone node."""
 
-    def __init__(self, count, *arguments):
+    def __init__(self, count, volume, *arguments):
         super().__init__(*arguments)
         for number in range(1, count + 1):
             seeds = [node.cluster_address for node in self.nodes[:1]]
-            self.nodes.append(Machine(f"n{number}", seeds, arguments, count == 1))
+            self.nodes.append(Machine(f"n{number}", seeds, arguments, count == 1, volume))
 
     @staticmethod
     def cut_power(machines):

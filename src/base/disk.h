@@ -101,7 +101,12 @@ class Disk {
     create,  // for reading and writing; already_exists if it is there
     // As `read`, but past the page cache. Only bytes that were synced may be read.
     read_device,
+    // Only for submit_direct(). Fails if the file system has no direct I/O.
+    write_device,
   };
+
+  // Direct writes are aligned to this.
+  static constexpr size_t kBlockBytes = 4096;
 
   // Work for the append-only log. Either part may be empty.
   struct LogJob {
@@ -157,6 +162,16 @@ class Disk {
 
   // Returns true if the directory's files do not survive a reboot, as on tmpfs.
   [[nodiscard]] virtual bool is_in_memory(const std::string& directory) = 0;
+
+  // Copies the pieces, which add up to whole blocks, and starts to write them past the page cache.
+  // When `done` reports success they are durable, but no other bytes of the file are. The order of
+  // this write and any other one in flight is undefined.
+  // If this returns an error, nothing has begun and `done` is dropped. `done` gets unsupported if
+  // the write was refused later; any part may be written then, as after other errors.
+  // REQUIRES: `file` is open as write_device until `done` is destroyed, and has these blocks.
+  [[nodiscard]] virtual Status submit_direct(File& file, uint64_t offset,
+                                             std::span<const std::string_view> pieces,
+                                             std::function<void(Status)> done) = 0;
 };
 
 }  // namespace quoris

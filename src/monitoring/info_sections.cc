@@ -235,6 +235,7 @@ void add_log_figures(const persistence::LogFigures& log, const Saving::Figures& 
   out.add("log_segments", log.segments);
   out.add("log_unsynced_bytes", log.unsynced);
   out.add("log_fsyncs", log.syncs);
+  out.add("log_direct_writes", log.direct_writes);
   out.add("log_last_fsync_usec", log.last_sync_us);
   out.add("log_total_fsync_usec", log.total_sync_us);
   out.add("log_fsync_depth", log.sync_depth);

@@ -1,11 +1,22 @@
 #include "net/event_loop.h"
 
+#include <poll.h>
+#include <sched.h>
+
 #include <csignal>
 
 #include "base/assert.h"
 #include "net/os_error.h"
 
 namespace quoris::net {
+
+namespace {
+
+// The longest spin before a sleep. Shorter: more writes of a fast disk end in a wake-up. Longer:
+// more CPU is wasted on a write that is late.
+constexpr uint64_t kBusyPollNs = 300'000;
+
+}  // namespace
 
 Result<std::unique_ptr<EventLoop>> EventLoop::open() {
   std::signal(SIGPIPE, SIG_IGN);
@@ -27,6 +38,15 @@ Result<std::unique_ptr<EventLoop>> EventLoop::open() {
 
   self->idle_ = make_uv_handle<uv_idle_t>();
   uv_idle_init(self->raw(), self->idle_.get());
+
+  // libuv runs the oldest prepare handle last. So a NestedLoop has done its work before the spin.
+  self->prepare_ = make_uv_handle<uv_prepare_t>();
+  uv_prepare_init(self->raw(), self->prepare_.get());
+  self->prepare_->data = self.get();
+  uv_prepare_start(self->prepare_.get(), [](uv_prepare_t* prepare) {
+    static_cast<EventLoop*>(prepare->data)->busy_poll();
+  });
+  uv_unref(as_handle(self->prepare_.get()));
   return self;
 }
 
@@ -34,6 +54,7 @@ EventLoop::~EventLoop() {
   if (loop_ == nullptr) return;
   check_.reset();
   idle_.reset();
+  prepare_.reset();
   uv_walk(
       raw(), [](uv_handle_t* handle, void*) { QUORIS_ASSERT(uv_is_closing(handle) != 0); },
       nullptr);
@@ -55,6 +76,15 @@ void EventLoop::request_turn() {
 void EventLoop::defer(Deferred& deferred) {
   if (!deferred.linked()) deferred.insert_before(deferred_);
   request_turn();
+}
+
+// The yield lets the kernel's worker run that completes a direct write.
+void EventLoop::busy_poll() {
+  if (!wants_busy_polling_ || !may_busy_poll_ || uv_backend_timeout(raw()) == 0) return;
+  ++busy_polls_;
+  pollfd events{.fd = uv_backend_fd(raw()), .events = POLLIN, .revents = 0};
+  const uint64_t end_ns = uv_hrtime() + kBusyPollNs;
+  while (::poll(&events, 1, 0) == 0 && uv_hrtime() < end_ns) sched_yield();
 }
 
 void EventLoop::finish_iteration() {

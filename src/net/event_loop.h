@@ -3,7 +3,8 @@
 // One iteration: timers, poll (every readable socket is read, its handler parses), then the turn:
 // TurnHandler::run_turn(), and behind it what was deferred (ends of streams). While the turn
 // handler wants another turn, or something but a socket made work for it, an idle handle keeps
-// the poll from sleeping.
+// the poll from sleeping. With busy polling, the loop spins for a moment before each sleep. That
+// runs no turns.
 //
 // Invariants: run_turn() runs once per iteration, after all reading of it; nothing that was
 // deferred while a batch of deferred things runs is run before the next turn.
@@ -54,6 +55,15 @@ class EventLoop {
   // The next poll doesn't sleep. Called by whoever made work outside the poll phase.
   void request_turn();
 
+  // Turned on while an event is expected so soon that a sleep and a wake-up would take longer.
+  void set_busy_polling(bool is_wanted) { wants_busy_polling_ = is_wanted; }
+
+  // Busy polling needs a spare core, so it has no effect until it is allowed.
+  void allow_busy_polling(bool is_allowed) { may_busy_poll_ = is_allowed; }
+
+  // Returns how often the loop has begun to spin.
+  [[nodiscard]] uint64_t busy_polls() const { return busy_polls_; }
+
   // The turn handler has work that it was given outside its turn.
   [[nodiscard]] bool wants_turn() const {
     return turn_handler_ != nullptr && turn_handler_->wants_turn();
@@ -73,6 +83,7 @@ class EventLoop {
  private:
   EventLoop() = default;
 
+  void busy_poll();
   void finish_iteration();
   void run_deferred();
 
@@ -83,6 +94,10 @@ class EventLoop {
   TurnHandler* turn_handler_ = nullptr;
   uint64_t turn_ = 1;
   std::vector<std::string_view> scratch_pieces_;
+  UvPtr<uv_prepare_t> prepare_;
+  bool wants_busy_polling_ = false;
+  bool may_busy_poll_ = false;
+  uint64_t busy_polls_ = 0;
 };
 
 }  // namespace quoris::net

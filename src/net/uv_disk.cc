@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "net/aio.h"
 #include "net/file_descriptor.h"
 #include "net/files.h"
 #include "net/mapped_words.h"
@@ -43,7 +44,8 @@ constexpr auto kCopyOnWrite =
 constexpr auto kInMemory = std::to_array<uint32_t>({0x01021994, 0x858458F6});
 
 // Direct reads are aligned to this, and copied in pieces of the second size.
-constexpr size_t kDirectBlockBytes = 4096;
+constexpr size_t kDirectBlockBytes = Disk::kBlockBytes;
+static_assert(kDirectBlockBytes == AlignedBuffer::kAlignment);
 constexpr size_t kDirectReadBytes = size_t{128} << 10;
 
 thread_local bool is_pool_thread = false;
@@ -155,6 +157,10 @@ class UvFile final : public File {
     return ok();
   }
 
+  [[nodiscard]] DirectWriter::Target as_target() const {
+    return {.file = file_.get(), .path = path_};
+  }
+
   // Returns false if the path certainly no longer leads to this file.
   [[nodiscard]] bool has_name() const {
     struct stat named = {};
@@ -181,10 +187,8 @@ class UvFile final : public File {
 
   // Without direct I/O, the cached pages are dropped instead.
   [[nodiscard]] Result<size_t> read_uncached(uint64_t offset, std::span<char> out) {
-    std::string room(kDirectReadBytes + kDirectBlockBytes, '\0');
-    void* buffer = room.data();
-    size_t space = room.size();
-    std::align(kDirectBlockBytes, kDirectReadBytes, buffer, space);
+    const AlignedBuffer room(kDirectReadBytes);
+    char* const buffer = room.bytes().data();
     for (size_t got = 0; is_direct_;) {
       const size_t skipped = (offset + got) % kDirectBlockBytes;
       const size_t wanted = std::min(out.size() - got, kDirectReadBytes - skipped);
@@ -196,7 +200,7 @@ class UvFile final : public File {
       if (count < 0) break;
       if (static_cast<size_t>(count) <= skipped) return got;
       const size_t taken = std::min(wanted, static_cast<size_t>(count) - skipped);
-      std::copy_n(static_cast<const char*>(buffer) + skipped, taken, out.data() + got);
+      std::copy_n(buffer + skipped, taken, out.data() + got);
       got += taken;
       if (got == out.size()) return got;
     }
@@ -291,6 +295,7 @@ Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
   // A pipe would be waited for.
   int flags = is_read_only ? O_RDONLY | O_NONBLOCK : O_RDWR;
   if (how == Open::create) flags |= O_CREAT | O_EXCL;
+  if (how == Open::write_device) flags |= O_DIRECT | O_DSYNC;
   FileDescriptor file(
       retried([&] { return ::openat(AT_FDCWD, path.c_str(), flags | O_CLOEXEC, kDataMode); }));
   if (!file) {
@@ -420,6 +425,15 @@ void UvDisk::submit_log(LogJob job, std::function<void(Status)> done) {
   if (is_process_copy()) return;
   removal_.note_log_job();
   log_threads_.submit(std::move(job), std::move(done));
+}
+
+Status UvDisk::submit_direct(File& file, uint64_t offset, std::span<const std::string_view> pieces,
+                             std::function<void(Status)> done) {
+  QUORIS_ASSERT(done != nullptr);
+  if (is_process_copy()) return ok();
+  removal_.note_log_job();
+  return direct_writer_.submit(static_cast<UvFile&>(file).as_target(), offset, pieces,
+                               std::move(done));
 }
 
 }  // namespace quoris::net

@@ -1,6 +1,7 @@
-// UvDisk: Disk over libc, with libuv's pool of threads for jobs, and LogThreads for the log's.
+// UvDisk: Disk over libc, with libuv's pool of threads for jobs. The log has LogThreads and a
+// DirectWriter.
 //
-// All that changes a file goes through libc by name (pwritev, fdatasync, rename ...), so that a
+// All that changes a file goes through libc by name (pwritev, fdatasync, syscall ...), so that a
 // library put before libc sees it: the power cut tests do that (redis-tests/persistence).
 //
 // Invariants: a turn follows every `done` in the same iteration of the loop. The destructor waits
@@ -15,6 +16,7 @@
 #include <unordered_set>
 
 #include "base/disk.h"
+#include "net/direct_writer.h"
 #include "net/event_loop.h"
 #include "net/log_threads.h"
 #include "net/paced_removal.h"
@@ -54,6 +56,9 @@ class UvDisk final : public Disk {
 
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
   void submit_log(LogJob job, std::function<void(Status)> done) override;
+  [[nodiscard]] Status submit_direct(File& file, uint64_t offset,
+                                     std::span<const std::string_view> pieces,
+                                     std::function<void(Status)> done) override;
 
  private:
   struct Work;
@@ -67,6 +72,7 @@ class UvDisk final : public Disk {
   std::optional<Owner> owner_;
   std::unordered_set<Work*> pending_;
   PacedRemoval removal_;
+  DirectWriter direct_writer_{loop_, log_threads_};
   LogThreads log_threads_{loop_};
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <csignal>
@@ -25,6 +26,7 @@
 #include "program/redis_files.h"
 #include "program/standalone_files.h"
 #include "program/tls_defaults.h"
+#include "server/settings/cgroups.h"
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/special_settings.h"
@@ -42,6 +44,11 @@ using server::SettingValues;
 // that are read or written in passing; and TCP listeners with a spare each, twice as many while
 // they move to another port. For as many as `bind` takes, so that CONFIG SET bind never lacks any.
 constexpr uint64_t kReservedDescriptors = 32 + uint64_t{2} * 2 * server::special::kBindAddressesMax;
+
+// Otherwise busy polling would take time from other work, or use up a container's quota.
+bool has_spare_core(const server::ConfigFiles& files) {
+  return std::min<uint64_t>(uv_available_parallelism(), server::cores_in_quota(files)) >= 2;
+}
 
 }  // namespace
 
@@ -224,6 +231,7 @@ Status Server::start() {
     report_readiness("");
   }
   schedule_tls_reload();
+  loop_->allow_busy_polling(has_spare_core({.read = &net::read_file, .match = &net::match_files}));
   watch_surroundings();
   // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.
   if (!keeps_nothing(values())) disk_->submit([] { return ok(); }, [](const Status&) {});
@@ -444,14 +452,14 @@ Status Server::reload_tls() {
 // Nothing announces that a container was resized, or that Redis's files were removed.
 void Server::watch_surroundings() {
   surroundings_timer_ = timers_->schedule(kUsPerSecond, [this] {
-    if (is_serving_) follow_memory_limit();
+    if (is_serving_) follow_container_limits();
     if (std::erase_if(redis_files_, [](const std::string& path) { return !net::exists(path); }) > 0)
       report_redis_files(redis_files_, node_->runtime().conditions());
     watch_surroundings();
   });
 }
 
-void Server::follow_memory_limit() {
+void Server::follow_container_limits() {
   // Without a free descriptor, the container would seem to have no limit.
   bool has_read_all = true;
   const auto read = [&has_read_all](const std::string& path) {
@@ -459,8 +467,12 @@ void Server::follow_memory_limit() {
     if (!text && text.error().code == Errc::limit_exceeded) has_read_all = false;
     return text;
   };
-  const uint64_t bytes = server::usable_memory({.read = read, .match = &net::match_files});
-  if (!has_read_all || !settings_.follow_usable_memory(bytes)) return;
+  const server::ConfigFiles files{.read = read, .match = &net::match_files};
+  const uint64_t bytes = server::usable_memory(files);
+  const bool may_spin = has_spare_core(files);
+  if (!has_read_all) return;
+  loop_->allow_busy_polling(may_spin);
+  if (!settings_.follow_usable_memory(bytes)) return;
   log().write(LogLevel::notice,
               "the usable memory has changed: memory-limit is now {} bytes, and maxmemory {}",
               values().memory_limit, values().maxmemory);

@@ -109,7 +109,7 @@ class Server final : public server::NodeEdge, private net::CrashListener {
   void schedule_tls_reload();
   [[nodiscard]] Status take_redis_files();
   void watch_surroundings();
-  void follow_memory_limit();
+  void follow_container_limits();
   void announce();
   void remove_made_directories();
   [[nodiscard]] bool has_service_manager() const;

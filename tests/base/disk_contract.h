@@ -6,6 +6,7 @@
 #include <catch2/catch.hpp>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -282,6 +283,31 @@ inline void check_log_jobs(const DiskBench& bench) {
   CHECK(std::ranges::is_sorted(writes));
 }
 
+// The second write repeats a block. Both follow cached pages, which the disk has to drop.
+inline void check_direct_writes(const DiskBench& bench) {
+  constexpr size_t kBlock = Disk::kBlockBytes;
+  std::string expected(4 * kBlock, '.');
+  REQUIRE(bench.make("a", expected)->sync());
+  const auto direct = bench.disk.open(bench.path("a"), Disk::Open::write_device).value();
+  for (const size_t size : {kBlock, 2 * kBlock}) {
+    std::string rest(size - 3, 'x');
+    expected.replace(kBlock, size, "abc" + rest);
+    std::optional<Status> result;
+    const Status begun = bench.disk.submit_direct(*direct, kBlock, {{"abc", "", rest}},
+                                                  [&](const Status& status) { result = status; });
+    // File systems such as overlayfs refuse it.
+    if (!begun) {
+      CHECK(begun.error().code == Errc::unsupported);
+      return;
+    }
+    rest.assign(rest.size(), '?');
+    CHECK_FALSE(result);
+    bench.wait_until([&] { return result.has_value(); });
+    REQUIRE(*result);
+    CHECK(bench.read("a") == expected);
+  }
+}
+
 // Called from a TEST_CASE, with a new bench for each section.
 inline void check_disk(const DiskBench& bench) {
   SECTION("writes") { check_writes(bench); }
@@ -293,6 +319,7 @@ inline void check_disk(const DiskBench& bench) {
   SECTION("mapped words") { check_mapped_words(bench); }
   SECTION("jobs") { check_jobs(bench); }
   SECTION("jobs of the log") { check_log_jobs(bench); }
+  SECTION("direct writes") { check_direct_writes(bench); }
   SECTION("writes beside a sync") { check_writes_beside_a_sync(bench); }
   SECTION("boot id") {
     CHECK_FALSE(bench.disk.boot_id().empty());

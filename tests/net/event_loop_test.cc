@@ -30,6 +30,22 @@ TEST_CASE("event loop: a turn runs once per iteration, after all sockets were re
   CHECK(read_at_turn == 10);
 }
 
+TEST_CASE("event loop: it busy-polls only if that is wanted and allowed, and then sleeps",
+          "[net]") {
+  const bool is_wanted = GENERATE(false, true);
+  const bool is_allowed = GENERATE(false, true);
+  Edge edge;
+  UvTimers timers(*edge.loop);
+  edge.loop->set_busy_polling(is_wanted);
+  edge.loop->allow_busy_polling(is_allowed);
+  // An iteration that has to register a descriptor doesn't spin.
+  static_cast<void>(timers.schedule(0, [&] { static_cast<void>(timers.schedule(5'000, [] {})); }));
+  edge.loop->run();
+  CHECK((edge.loop->busy_polls() > 0) == (is_wanted && is_allowed));
+  CHECK(edge.loop->busy_polls() <= 3);
+  CHECK(edge.turns <= 5);
+}
+
 TEST_CASE("event loop: it does not sleep while the turn handler wants more", "[net]") {
   Edge edge;
   edge.listen();  // would let it sleep forever

@@ -74,6 +74,18 @@ TEST_CASE("simulation: power cuts meet overlapping fsyncs in prewritten segments
   CHECK(unreached.empty());
 }
 
+TEST_CASE("simulation: power cuts meet direct writes on a fast disk", "[sim]") {
+  SimOptions options =
+      options_of({"--alone", "--appendfsync", "always", "--faults", "power_cut_at_step",
+                  "--workload", "writes", "--clients", "4", "--time", "10s"});
+  options.disk_latency_us = 400;
+  options.fault_gap_us = 1'000'000;
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("sim: a direct write is not yet durable"));
+}
+
 TEST_CASE("simulation: seeds under every policy with all faults", "[sim]") {
   const std::string policy = GENERATE("always", "everysec", "no");
   const SimReport sum = check_seeds(options_of(

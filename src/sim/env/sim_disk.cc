@@ -70,7 +70,22 @@ class SimDisk::SimFile final : public File {
         life_(disk.life_),
         failures_seen_(inode_->failed_syncs),
         writable_(how == Open::write || how == Open::create),
-        is_uncached_(how == Open::read_device) {}
+        is_uncached_(how == Open::read_device),
+        is_direct_(how == Open::write_device) {}
+
+  [[nodiscard]] Status write_direct(const Change& change) {
+    QUORIS_ASSERT(is_direct_);
+    if (dead()) return refused();
+    if (QUORIS_FAULT_POINT("sim: the device refuses a direct write")) {
+      return Error{Errc::unsupported, path_ + ": Invalid argument"};
+    }
+    QUORIS_REACHED("sim: a direct write is not yet durable");
+    return disk_.write(*inode_, path_, change.offset, {{change.bytes}});
+  }
+
+  [[nodiscard]] Status sync_direct(const Change& change) {
+    return disk_.sync_alone(*inode_, path_, change);
+  }
 
   [[nodiscard]] Status write_at(uint64_t offset,
                                 std::span<const std::string_view> pieces) override {
@@ -123,6 +138,7 @@ class SimDisk::SimFile final : public File {
   uint64_t failures_seen_;
   bool writable_;
   bool is_uncached_;
+  bool is_direct_;
 };
 
 class SimDisk::SimLock final : public DirectoryLock {
@@ -322,6 +338,28 @@ void SimDisk::submit_log(LogJob job, std::function<void(Status)> done) {
   });
 }
 
+Status SimDisk::submit_direct(File& file, uint64_t offset, std::span<const std::string_view> pieces,
+                              std::function<void(Status)> done) {
+  if (QUORIS_FAULT_POINT("sim: AIO is refused")) {
+    return Error{Errc::unsupported, "cannot write directly: Operation not permitted"};
+  }
+  auto change = std::make_shared<Change>();  // shared by its two moments
+  change->offset = offset;
+  for (const std::string_view piece : pieces) change->bytes += piece;
+  QUORIS_ASSERT(offset % kBlockBytes == 0);
+  QUORIS_ASSERT(change->bytes.size() % kBlockBytes == 0);
+  const uint64_t latency_us = draw_latency_us_ ? draw_latency_us_() : latency_us_;
+  const uint64_t until_write = mix_bits(latency_us) % (latency_us + 1);
+  const uint64_t rest = latency_us - until_write;
+  later(until_write,
+        [this, rest, change, &target = static_cast<SimFile&>(file), done = std::move(done)] {
+          later(rest, [&target, change, done, written = target.write_direct(*change)] {
+            done(written ? target.sync_direct(*change) : written);
+          });
+        });
+  return ok();
+}
+
 void SimDisk::run_due_log_writes() {
   while (!log_writes_.empty() && log_writes_.front()->is_due) {
     const std::shared_ptr<LogWrite> write = std::move(log_writes_.front());
@@ -395,6 +433,18 @@ Status SimDisk::sync(Inode& inode, const std::string& path, uint64_t& failures_s
   failures_seen = inode.failed_syncs;
   // After a failure too: the system takes the pages for clean and never writes them again.
   inode.unsynced.clear();
+  note(Operation::sync, path);
+  return status;
+}
+
+// O_DSYNC covers only the write's own range.
+Status SimDisk::sync_alone(Inode& inode, const std::string& path, const Change& change) {
+  if (stopped()) return stopped_at(path);
+  Status status = begin(Operation::sync, path);
+  const size_t pending = std::erase_if(inode.unsynced, [&change](const Change& each) {
+    return each.offset == change.offset && each.bytes == change.bytes;
+  });
+  if (status && pending > 0) apply(change, inode.durable);
   note(Operation::sync, path);
   return status;
 }

@@ -9,6 +9,7 @@
 // Jobs run on the caller's thread when half of the latency has passed, `done` at its end: what
 // others do meanwhile comes before the job or after it, as with threads. A job of the log that
 // writes and syncs does so at two moments, so that fsyncs overlap and a power cut may come between.
+// So does a direct write, which keeps no order with other writes.
 //
 // Deterministic: the same calls and the same Rng give the same bytes.
 // Invariants: after a failed sync what it should have made durable is lost at the next crash()
@@ -90,6 +91,9 @@ class SimDisk final : public Disk {
 
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
   void submit_log(LogJob job, std::function<void(Status)> done) override;
+  [[nodiscard]] Status submit_direct(File& file, uint64_t offset,
+                                     std::span<const std::string_view> pieces,
+                                     std::function<void(Status)> done) override;
 
   // --- the end of a process, and what is left of the files ------------------------------------
   // The process dies, the machine goes on.
@@ -224,6 +228,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] Status write(Inode& inode, const std::string& path, uint64_t offset,
                              std::span<const std::string_view> pieces);
   [[nodiscard]] Status sync(Inode& inode, const std::string& path, uint64_t& failures_seen);
+  [[nodiscard]] Status sync_alone(Inode& inode, const std::string& path, const Change& change);
   [[nodiscard]] Status truncate(Inode& inode, const std::string& path, uint64_t size);
 
   Timers& timers_;
