@@ -62,12 +62,17 @@ class MadeUp(BrowserTest):
         self.assertIn("The follower 10.0.0.9 has been silent for 30 s.", page.text("#findings"))
         self.assertRegex(page.text("#topology"),
                          r"(?s)link up, 42 s behind.*10.0.0.9\s*3 MB behind, silent.*full sync")
-        self.assertIn("silent for 30 s, remote backup 3 min old", page.text("#topology"))
+        self.assertIn("silent for 30 s, restorable to 3 min ago", page.text("#topology"))
         self.assertEqual(
             page.run("followerCard({ address: 'a:0', state: 'online', silent_s: 0,"
                      " remote_lag_s: 5, awaits_upload: true })"),
             {"name": "Backup", "where": "a", "grade": "warn",
-             "text": "in sync, no upload confirmed yet"})
+             "text": "in sync, not restorable"})
+        self.assertEqual(
+            page.run("followerCards({ backups: [{ name: 'far:main', stopped: true,"
+                     " restorable_s: 180 }] })"),
+            [{"name": "Backup far:main", "grade": "bad",
+              "text": "stopped, restorable to 3 min ago"}])
         self.assertIn("Standby of 10.1.0.1:6379", page.text("#standby"))
         self.assertIn("Standby: ", page.run("document.title"))
         self.assertEqual(page.complaints(), [])
@@ -80,7 +85,7 @@ class MadeUp(BrowserTest):
             "Replicas", "node2", "10.0.0.2:7001", "in sync",
             "node3", "10.0.0.3:7001", "412 changes behind (1.4 s)",
             "Spares", "node4", "10.0.0.4:7001", "holds no data", "Standbys and backups",
-            "Backup", "10.0.0.9", "2 kB behind, remote backup 40 s old",
+            "Backup", "10.0.0.9", "2 kB behind, restorable to 40 s ago",
             "Standby west", "10.1.0.1:6379", "in sync"])
         renamed = page.run(f"known.status.followers[1].name = {json.dumps(MARKUP)};"
                            "hear(known.status); $('group-followers').innerText")

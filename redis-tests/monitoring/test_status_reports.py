@@ -60,6 +60,20 @@ class StatusReports(ToolTest, FollowingTest):
                     for each in json.loads(call(node, "STATUS"))["followers"]],
                     "the age", PATIENCE_S)
 
+    def test_every_node_remembers_a_backup_until_it_is_forgotten(self):
+        first, second, third = self.site()
+        backup = self.start_tool("backup", "--follow", "--from", url(first), self.backup)
+        forget = ("backup", "--forget", self.backup, "--from", url(second))
+        self.await_status(third, f'backup "{self.backup}": restorable to ')
+        backup.kill()
+
+        def ages(node):
+            return [each["restorable_s"] for each in json.loads(call(node, "STATUS"))["backups"]]
+        wait_until(lambda: ages(second) > [5], "it ages", PATIENCE_S)
+        self.quoris(*forget)
+        wait_until(lambda: ages(first) == ages(third) == [], "it is forgotten", PATIENCE_S)
+        self.quoris(*forget, status=1, says="no backup has this name")
+
     def test_a_name_is_optional_and_may_be_any_bytes(self):
         for words in (), ("name", b'a"\r\n\xff'), ("name", "n" * 1000):
             follower = self.raw_follower(self.target)

@@ -2,15 +2,36 @@
 
 #include <string>
 
+#include "base/text.h"
 #include "monitoring/parts.h"
 #include "server/stats/info_writer.h"
+#include "sites/followers/followers.h"
 #include "sites/journal/disk_backlog.h"
 #include "sites/journal/journal_client.h"
 #include "sites/replicaof/replicaof.h"
 
 namespace quoris::server {
 
+namespace {
+
+void write_backup_fields(const KnownBackups& backups, InfoWriter& out) {
+  size_t index = 0;
+  for (const BackupStatus& backup : backups.list()) {
+    // Clients split a value that has a '='.
+    std::string name = quote_for_display(backup.name);
+    for (size_t at = name.find('='); at != std::string::npos; at = name.find('=', at))
+      name.replace(at, 1, "\\x3d");
+    out.line("backup{}_name:{}", index, name);
+    out.line("backup{}_state:{}", index++, backup.describe());
+  }
+  const std::string restored_from = backups.record().restored_from;
+  if (!restored_from.empty()) out.add("restored_from", restored_from);
+}
+
+}  // namespace
+
 void write_journal_fields(MonitoringParts& node, uint64_t own_offset, InfoWriter& out) {
+  write_backup_fields(node.followers->backups(), out);
   constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
   const store::JournalStatus journal = node.journal.last_status();
   const SourceStatus link = node.replicaof.status();

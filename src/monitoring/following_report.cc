@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "base/text.h"
 #include "monitoring/metric_writer.h"
 #include "monitoring/parts.h"
 #include "monitoring/scrape.h"
@@ -50,6 +51,35 @@ void write_standby_lag(const Scrape& scrape, MetricWriter& out) {
 void write_remote_lag(const Scrape& scrape, MetricWriter& out) {
   if (const auto lag_s = scrape.node.followers->worst_backup_report().remote_lag_s)
     out.add(as_number(*lag_s));
+}
+
+void add_backup_conditions(MonitoringParts& node, Verdict& verdict) {
+  constexpr uint64_t kRemoteLagMaxS = 120;
+  for (const BackupStatus& backup : node.followers->backups().list()) {
+    const std::string detail =
+        fmt::format("the backup {} is {}", quote_for_display(backup.name), backup.describe());
+    if (backup.is_stopped) {
+      verdict.add(Condition::backup_stopped, detail);
+    } else if (backup.awaits_upload) {
+      verdict.add(Condition::backup_not_restorable, detail);
+    } else if (backup.has_remote && backup.restorable_s > kRemoteLagMaxS) {
+      verdict.add(Condition::backup_remote_lagging, detail);
+    }
+  }
+}
+
+void write_backups_status(MonitoringParts& node, JsonWriter& out) {
+  out.name("backups");
+  out.begin_array();
+  for (const BackupStatus& backup : node.followers->backups().list()) {
+    out.begin_object();
+    out.text("name", backup.name);
+    out.boolean("stopped", backup.is_stopped);
+    out.name("restorable_s");
+    backup.restorable_s ? out.number(*backup.restorable_s) : out.null();
+    out.end_object();
+  }
+  out.end_array();
 }
 
 constexpr auto kFollowingMetrics = std::to_array<Metric>({
@@ -99,6 +129,7 @@ std::span<const Metric> following_metrics() { return kFollowingMetrics; }
 void add_follower_conditions(MonitoringParts& node, Verdict& verdict) {
   constexpr uint64_t kSilenceMaxS = 10;
   constexpr uint64_t kLagMaxMiB = 256;
+  add_backup_conditions(node, verdict);
   for (const FollowerStatus& follower : node.followers->list()) {
     if (!follower.is_online()) continue;
     if (follower.silent_s > kSilenceMaxS) {
@@ -114,6 +145,7 @@ void add_follower_conditions(MonitoringParts& node, Verdict& verdict) {
 }
 
 void write_following_status(MonitoringParts& node, JsonWriter& out) {
+  write_backups_status(node, out);
   out.name("followers");
   out.begin_array();
   for (const FollowerStatus& follower : node.followers->list()) {
@@ -128,6 +160,8 @@ void write_following_status(MonitoringParts& node, JsonWriter& out) {
     out.name("remote_lag_s");
     follower.remote_lag_s ? out.number(*follower.remote_lag_s) : out.null();
     out.boolean("awaits_upload", follower.awaits_upload);
+    out.name("backup");
+    follower.backup.empty() ? out.null() : out.text(follower.backup);
     out.end_object();
   }
   out.end_array();

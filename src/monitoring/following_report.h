@@ -12,7 +12,7 @@ struct Verdict;
 
 [[nodiscard]] std::span<const Metric> following_metrics();
 
-// Writes the members `followers` and `source`.
+// Writes the members `backups`, `followers` and `source`.
 void write_following_status(MonitoringParts& node, JsonWriter& out);
 
 void add_follower_conditions(MonitoringParts& node, Verdict& verdict);

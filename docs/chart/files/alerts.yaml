@@ -516,6 +516,22 @@ groups:
         annotations:
           summary: >-
             A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
+      - alert: QuorisBackupStopped
+        expr: >-
+          max by (job) (quoris_condition{name="backup-stopped"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A continuous backup has not followed for more than a minute. See its log, and start it again. If it is retired, run `quoris backup --forget NAME --from HOST:PORT`.
+      - alert: QuorisBackupNotRestorable
+        expr: >-
+          max by (job) (quoris_condition{name="backup-not-restorable"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The remote of a continuous backup has no whole state of this data. See the backup's log. This ends when it has uploaded its first base, or the files that the store has lost.
       - alert: QuorisBackupRefused
         expr: >-
           max by (job) (quoris_condition{name="backup-refused"})

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,12 +18,11 @@
 #include "sites/replicaof/replicaof.h"
 #include "sites/replicaof/source_link.h"
 #include "switchover/promotion_request.h"
+#include "view/map_changes.h"
 
 namespace quoris::server {
 
 namespace {
-
-constexpr size_t kFollowerNameBytesMax = 128;
 
 // The host is shown in INFO, whose separators it must not contain.
 bool is_announceable_host(std::string_view host) {
@@ -74,6 +74,46 @@ void reply_deleted_users(NodeContext& context) {
   for (const std::string& name : names) context.reply().bulk(name);
 }
 
+// The words at `at` are `backup-held 0|1 remote-lag|remote-wait|local-lag <seconds>`.
+Followers::BackupReport backup_report_at(NodeContext& context, size_t at) {
+  constexpr uint64_t kLagMaxS = UINT32_MAX;
+  std::optional<uint64_t> lag_s = parse_uint64(context.argument(at + 3));
+  if (lag_s) lag_s = std::min(*lag_s, kLagMaxS);
+  const bool is_local = command::is(context.argument(at + 2), "local-lag");
+  return {.holds_state = context.argument(at + 1) == "1",
+          .remote_lag_s = is_local ? std::nullopt : lag_s,
+          .awaits_upload = command::is(context.argument(at + 2), "remote-wait"),
+          .local_lag_s = is_local ? lag_s.value_or(0) : 0};
+}
+
+void reply_after_backup_edit(NodeContext& context, const BackupRecordEdit& edit) {
+  const member::Member* const cluster = context.node().runtime.cluster();
+  if (cluster == nullptr) {
+    const Status edited = context.node().followers->backups().edit_file(edit);
+    return edited ? context.reply().ok() : context.reply().error("ERR " + edited.error().message);
+  }
+  if (!cluster->is_member()) return context.reply().error(command::errors::kNewcomer);
+  if (!context.may_block()) return context.reply().error("ERR this is not allowed in MULTI");
+  change_map(context,
+             {[edit](const topology::ClusterMap& map) { return edit_backups_in(map, edit); }});
+}
+
+void forget_backup(NodeContext& context, const std::string& name) {
+  const std::vector<BackupStatus> backups = context.node().followers->backups().list();
+  const auto backup = std::ranges::find(backups, name, &BackupStatus::name);
+  if (backup == backups.end())
+    return context.reply().error("ERR no backup has this name; `quoris status` lists them");
+  if (backup->is_following) return context.reply().error("ERR this backup still runs");
+  reply_after_backup_edit(context, [name](BackupRecord& record) {
+    std::erase_if(record.backups, [&name](const auto& entry) { return entry.name == name; });
+  });
+}
+
+void note_restored_state(NodeContext& context, const std::string& state) {
+  if (!is_announceable_host(state)) return context.reply().error(command::errors::kSyntax);
+  reply_after_backup_edit(context, [state](BackupRecord& record) { record.restored_from = state; });
+}
+
 }  // namespace
 
 void handle_replconf(NodeContext& context) {
@@ -85,16 +125,14 @@ void handle_replconf(NodeContext& context) {
     const std::string_view value = context.argument(i + 1);
     // These two have no reply.
     if (command::is(name, "ack")) {
-      if (context.count() == i + 6 && command::is(context.argument(i + 2), "backup-held")) {
-        followers.note_backup_report(
-            session, {.holds_state = context.argument(i + 3) == "1",
-                      .remote_lag_s = parse_uint64(context.argument(i + 5)),
-                      .awaits_upload = command::is(context.argument(i + 4), "remote-wait")});
-      }
+      if (context.count() == i + 6 && command::is(context.argument(i + 2), "backup-held"))
+        followers.note_backup_report(session, backup_report_at(context, i + 2));
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
     }
     if (command::is(name, "getack")) return;
     if (command::is(name, "deleted-users")) return reply_deleted_users(context);
+    if (command::is(name, "forget-backup")) return forget_backup(context, std::string(value));
+    if (command::is(name, "restored-from")) return note_restored_state(context, std::string(value));
     if (command::is(name, "backup-refused")) {
       followers.note_refusing_backup();
       continue;
@@ -109,7 +147,9 @@ void handle_replconf(NodeContext& context) {
     if (command::is(name, "quoris")) {
       handshake.knows_missing_line = parse_uint64(value).value_or(0) >= 2;
       if (i + 3 < context.count() && command::is(context.argument(i + 2), "name"))
-        handshake.name = context.argument(i + 3).substr(0, kFollowerNameBytesMax);
+        handshake.name = context.argument(i + 3).substr(0, Followers::kNameBytesMax);
+      if (i + 5 < context.count() && command::is(context.argument(i + 4), "remote"))
+        handshake.remote = context.argument(i + 5).substr(0, Followers::kNameBytesMax);
       handshake.identity = source_identity(context.node().runtime.cluster(), session);
       const size_t last = context.count() - 1;
       handshake.takes_frames = last > i + 1 && command::is(context.argument(last - 1), "frames") &&

@@ -111,6 +111,8 @@ enum class Condition : uint8_t {
   standby_users_differ,
   redis_files_stale,
   writes_set_aside,
+  backup_stopped,
+  backup_not_restorable,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.

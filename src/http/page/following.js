@@ -24,12 +24,29 @@ function sourceCard({ address, state, lag_ms }) {
   return { name: visible(address), grade: isLate ? "warn" : grade, text: text + lag };
 }
 
+/** @param {number} age_s */
+function restorableTo(age_s) {
+  return `restorable to ${seconds(age_s)} ago`;
+}
+
+/**
+ * @param {Status} backup one that is not connected
+ * @returns {Card}
+ */
+function absentBackupCard({ name, stopped, restorable_s }) {
+  const parts = [stopped ? "stopped" : "not connected"];
+  if (Number.isFinite(restorable_s)) parts.push(restorableTo(restorable_s));
+  return { name: `Backup ${visible(name)}`, ...(stopped ? bad : warn)(parts.join(", ")) };
+}
+
 /**
  * A follower without a port is a tool, which is usually a continuous backup.
  * @param {Status} follower
+ * @param {Status} [backup] its entry in the list of backups
  * @returns {Card}
  */
-function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s, awaits_upload }) {
+function followerCard(follower, backup) {
+  const { name, address, state, lag_bytes, silent_s, remote_lag_s, awaits_upload } = follower;
   const isTool = address.endsWith(":0");
   const card = {
     name: (isTool ? "Backup" : "Standby") + (name ? ` ${visible(name)}` : ""),
@@ -42,8 +59,9 @@ function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s,
   if (isSilent) parts.push(`silent for ${seconds(silent_s)}`);
   // The backup's last report is as old as its silence.
   const remote_s = Number.isFinite(remote_lag_s) ? remote_lag_s + silent_s : NaN;
-  if (awaits_upload) parts.push("no upload confirmed yet");
-  else if (remote_s >= 0) parts.push(`remote backup ${seconds(remote_s)} old`);
+  const age_s = backup?.restorable_s ?? remote_s;
+  if (awaits_upload) parts.push("not restorable");
+  else if (age_s >= 0) parts.push(restorableTo(age_s));
   const isLate = isSilent || awaits_upload || remote_s > REMOTE_LATE_S;
   return { ...card, ...(isLate ? warn : good)(parts.join(", ")) };
 }
@@ -52,8 +70,16 @@ function followerCard({ name, address, state, lag_bytes, silent_s, remote_lag_s,
  * Sorted, because the order in STATUS changes when a follower reconnects.
  * @param {Status} status
  */
-function followerCards({ followers }) {
+function followerCards({ followers, backups }) {
+  /** @type {Map<string, Status>} */
+  const absent = new Map();
+  for (const backup of backups || []) absent.set(backup.name, backup);
   /** @type {Card[]} */
-  const cards = (followers || []).map(followerCard);
+  const cards = [];
+  for (const follower of followers || []) {
+    cards.push(followerCard(follower, absent.get(follower.backup)));
+    absent.delete(follower.backup);
+  }
+  for (const backup of absent.values()) cards.push(absentBackupCard(backup));
   return cards.sort((a, b) => byName.compare(`${a.name} ${a.where}`, `${b.name} ${b.where}`));
 }

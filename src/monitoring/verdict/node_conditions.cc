@@ -152,10 +152,7 @@ void find_certificates(MonitoringParts& node, RaisedConditions& found) {
 
 void find_follower_faults(MonitoringParts& node, RaisedConditions& found) {
   if (node.followers->has_refusing_backup()) found.raise(Condition::backup_refused);
-  constexpr uint64_t kRemoteLagMaxS = 120;
-  const Followers::BackupReport backups = node.followers->worst_backup_report();
-  if (backups.remote_lag_s > kRemoteLagMaxS) found.raise(Condition::backup_remote_lagging);
-  if (backups.holds_state) found.raise(Condition::backup_gap);
+  if (node.followers->worst_backup_report().holds_state) found.raise(Condition::backup_gap);
 }
 
 void find_source_faults(MonitoringParts& node, RaisedConditions& found) {

@@ -47,6 +47,7 @@ struct FollowerHandshake {
   std::optional<rdb::Dialect> file_dialect = {};  // that it asks for with SYNC
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends
   std::string name = {};      // see FollowerStatus
+  std::string remote = {};    // of a continuous backup
 };
 
 // Returns "QUORIS" and the addresses at which this client can reach the nodes, this node first.

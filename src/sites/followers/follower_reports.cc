@@ -50,6 +50,9 @@ void FollowerReports::publish(std::vector<FollowerStatus> own) {
   for (const FollowerStatus& follower : sent_.followers) {
     report.text += encode_fields(follower.remote_lag_s) + encode_fields(follower.awaits_upload);
   }
+  for (const FollowerStatus& follower : sent_.followers) {
+    report.text += encode_fields(follower.backup) + encode_fields(follower.local_lag_s);
+  }
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number != cluster.number()) replication->notify(peer.number, report);
   }
@@ -65,6 +68,9 @@ void FollowerReports::receive(std::string_view report) {
   }
   for (FollowerStatus& follower : followers) {
     if (!reader.get(follower.remote_lag_s) || !reader.get(follower.awaits_upload)) break;
+  }
+  for (FollowerStatus& follower : followers) {
+    if (!reader.get(follower.backup) || !reader.get(follower.local_lag_s)) break;
   }
   received_[node] = {.followers = std::move(followers),
                      .time_ns = runtime_.env().clock.monotonic_ns()};

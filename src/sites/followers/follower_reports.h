@@ -33,6 +33,8 @@ struct FollowerStatus {
   std::optional<uint64_t> remote_lag_s = std::nullopt;
   // The backup knows of no state in its remote. The lag is then the age of its oldest base.
   bool awaits_upload = false;
+  std::string backup = {};   // a continuous backup's remote, or else its directory
+  uint64_t local_lag_s = 0;  // the age of the newest state of a backup without a remote
 
   [[nodiscard]] bool is_online() const { return state == State::online; }
 
@@ -41,7 +43,7 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
-  // The names and then the remotes' states end a report. Older releases skip both.
+  // The other fields end a report, in the order of their releases. An older release skips them.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
                              &FollowerStatus::node>

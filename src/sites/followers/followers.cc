@@ -22,7 +22,8 @@ Followers::Followers(const FullCopies::Parts& parts, Connections& connections, c
              .rights = rights,
              .copies = copies_,
              .stats = stats_},
-      reports_(parts.runtime) {}
+      reports_(parts.runtime),
+      backups_(parts.runtime, parts.storage) {}
 
 FollowerHandshake& Followers::handshake(const Session& session) {
   return handshakes_[session.id()];
@@ -67,6 +68,7 @@ void Followers::tick() {
   }
   copies_.tick();
   reports_.publish(own());
+  if (backups_.is_due()) backups_.update(list());
 }
 
 std::vector<FollowerStatus> Followers::own() const {
@@ -74,10 +76,15 @@ std::vector<FollowerStatus> Followers::own() const {
   for (const auto& [id, follower] : followers_) {
     if (follower.is_closing()) continue;
     statuses.push_back(follower.status());
-    if (const auto report = backup_reports_.find(id); report != backup_reports_.end()) {
-      statuses.back().remote_lag_s = report->second.remote_lag_s;
-      statuses.back().awaits_upload = report->second.awaits_upload;
-    }
+    const auto report = backup_reports_.find(id);
+    if (report == backup_reports_.end()) continue;
+    FollowerStatus& status = statuses.back();
+    status.remote_lag_s = report->second.remote_lag_s;
+    status.awaits_upload = report->second.awaits_upload;
+    status.local_lag_s = report->second.local_lag_s;
+    status.backup = handshakes_.at(id).remote;
+    if (status.backup.empty()) status.backup = status.name.empty() ? status.host : status.name;
+    status.backup.resize(std::min(status.backup.size(), kNameBytesMax));
   }
   return statuses;
 }
@@ -106,7 +113,7 @@ Followers::BackupReport Followers::worst_backup_report() const {
 }
 
 void Followers::report_tables(TableSizes& tables) const {
-  tables.add("followers", handshakes_.size() + backup_reports_.size());
+  tables.add("followers", handshakes_.size() + backup_reports_.size() + backups_.report_count());
   tables.add("full_copies", copies_.count());
   tables.add("full_copy_file_bytes", copies_.file_bytes());
 }

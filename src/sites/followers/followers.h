@@ -11,12 +11,14 @@
 #include "base/table_sizes.h"
 #include "sites/followers/follower.h"
 #include "sites/followers/full_copies.h"
+#include "sites/followers/known_backups.h"
 
 namespace quoris::server {
 
 class Followers {
  public:
   static constexpr size_t kFollowersMax = 32;
+  static constexpr size_t kNameBytesMax = 128;
 
   Followers(const FullCopies::Parts& parts, Connections& connections, const Rights& rights);
 
@@ -51,10 +53,13 @@ class Followers {
     bool holds_state = false;  // the one before a gap
     std::optional<uint64_t> remote_lag_s = std::nullopt;
     bool awaits_upload = false;
+    uint64_t local_lag_s = 0;
   };
 
   void note_backup_report(const Session& session, const BackupReport& report);
   [[nodiscard]] BackupReport worst_backup_report() const;
+
+  [[nodiscard]] KnownBackups& backups() { return backups_; }
 
   [[nodiscard]] FollowerStats& stats() { return stats_; }
 
@@ -68,6 +73,7 @@ class Followers {
   FullCopies copies_;
   Follower::Parts parts_;
   FollowerReports reports_;
+  KnownBackups backups_;
   std::map<SessionId, FollowerHandshake> handshakes_;
   std::map<SessionId, Follower> followers_;
   std::map<SessionId, BackupReport> backup_reports_;

@@ -38,6 +38,15 @@ void describe_followers(const resp::Value& info, StatusFindings& report) {
   }
 }
 
+void describe_backups(const resp::Value& info, StatusFindings& report) {
+  for (size_t i = 0;; ++i) {
+    const std::string name = info_field(info, fmt::format("backup{}_name", i));
+    if (name.empty()) return;
+    report.details.push_back(
+        fmt::format("backup {}: {}", name, info_field(info, fmt::format("backup{}_state", i))));
+  }
+}
+
 Result<std::vector<std::string>> differing_users(Client& standby, const HostPort& address) {
   Client source(standby.edge(), standby.options().at(address), [] {});
   std::map<std::string, std::vector<std::string>> rules;
@@ -113,6 +122,7 @@ void describe_following(Client& server, const resp::Value& info, StatusFindings&
       !info_field(info, "slave0").empty())
     judge_role_of_source(server, followed_address(info), report);
   describe_followers(info, report);
+  describe_backups(info, report);
 }
 
 }  // namespace quoris::tools
