@@ -134,7 +134,7 @@ backup:
   maxAgeHours: 26 # nightly: an alert fires if the last backup is older
   bindVolume: true # nightly: a Job mounts a new volume at once, which `--wait` needs
   existingSecret: "" # with `username` and `password`; empty: the user of `jobs`
-  retention: 1d # continuous
+  retention: "" # continuous: how far back any state may go; empty: a day's journal and a week's daily states
   newSource: "" # continuous: the id of a recovered or recreated cluster that may continue the backup
   release: "" # continuous: the time that the backup logs while it keeps the state before a gap
   storage:

@@ -145,12 +145,13 @@ class Rendered(unittest.TestCase):
                          ["db-1", "a" * 40, "allow-missing"])
         self.assertIn(f" --new-source {'b' * 40} ", str(container_of(parts["Deployment"])))
 
-    def run_script(self, workload, folder, tool='echo "$@"'):
+    def run_script(self, workload, folder, tool='echo "$@"', **variables):
         """Runs the pod's script with a stand-in for `quoris`."""
         shell, flags, script, *arguments = container_of(workload)["command"]
         return subprocess.run(
             [shell, flags, f"quoris() {{ {tool}; }}\n{script}", *arguments], cwd=folder, text=True,
-            env={"PATH": os.environ["PATH"], "REMOTE": "far:a b"}, capture_output=True)
+            env={"PATH": os.environ["PATH"], "REMOTE": "far:a b", **variables},
+            capture_output=True)
 
     def test_a_new_backup_is_continuous_and_takes_its_remote_from_a_secret(self):
         time = "2026-03-01T12:30:05.250Z"
@@ -164,6 +165,16 @@ class Rendered(unittest.TestCase):
             self.assertIn({"name": "remote", "secret": {"secretName": "far"}},
                           pod_of(workload)["spec"]["volumes"])
         self.assertNotIn("persistentVolumeClaim", str(parts["CronJob"]), "it may be lost")
+
+    def test_a_configuration_with_a_token_gets_a_writable_copy_that_lasts(self):
+        backup, folder = self.render(backup={"remoteSecret": "far"})["Deployment"], self.folder()
+        secret = self.folder() / "rclone.conf"
+        tool = 'echo renewed >>"$RCLONE_CONFIG"; cat "$RCLONE_CONFIG"'
+        for token, renewals in (("a", 1), ("a", 2), ("b", 1)):
+            secret.write_text(f"token = {token}\n")
+            said = self.run_script(backup, folder, tool, RCLONE_CONFIG=str(secret)).stdout
+            self.assertEqual(said, f"token = {token}\n" + "renewed\n" * renewals)
+            self.assertNotIn("renewed", secret.read_text())
 
     def test_a_nightly_backup_outlives_a_failed_upload_and_starts_its_remote_once(self):
         job = self.render(backup={"mode": "nightly", "remoteSecret": "far"})["CronJob"]

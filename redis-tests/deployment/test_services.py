@@ -177,6 +177,7 @@ class Services(ClusterTest):
                                        text=True)
         fields = dict(re.findall(r"^(\w+)=(.*)", unit.replace("%i", instance), re.MULTILINE))
         self.assertEqual(fields["EnvironmentFile"], path)
+        self.assertEqual(fields["ReadWritePaths"], "/etc/quoris", "rclone stores its tokens there")
         # The backup sends no notifications.
         self.assertEqual((fields["Type"], fields.get("WatchdogSec")), ("exec", None))
 

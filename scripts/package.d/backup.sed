@@ -10,4 +10,8 @@ EnvironmentFile=/etc/default/quoris-backup-%i
 /^StateDirectoryMode=/s/=.*/=0700/
 # A source that is down is tried less often.
 /^RestartSec=/s/=.*/=10/
-/^\(#\|ExecReload\|Logs\|Runtime\|Watchdog\|LimitNOFILE\|OOMScore\|ReadWritePaths\)/d
+# The last upload needs rclone, so only the backup gets SIGTERM.
+/^Restart=/a\
+KillMode=mixed
+# ReadWritePaths stays, because rclone stores renewed OAuth tokens in its configuration.
+/^\(#\|ExecReload\|Logs\|Runtime\|Watchdog\|LimitNOFILE\|OOMScore\)/d

@@ -20,10 +20,10 @@ groups:
       time() - (max(kube_cronjob_status_last_successful_time{{ $cronJob }})
       or max(kube_cronjob_created{{ $cronJob }})) > {{ .Values.backup.maxAgeHours | default 26 | int }} * 3600
     {{- else }}
-    # It counts minutes, because a backup that keeps crashing follows now and then.
+    # The condition misses a backup that has never started, or that keeps crashing.
     expr: >-
       (count_over_time(max(quoris_follower_lag_bytes{ {{- $job }},follower=~".*:0"})[20m:1m])
-      or vector(0)) < 10
+      or vector(0)) < 10 unless on () max(quoris_condition{ {{- $job }},name="backup-stopped"}) > 0
     {{- end }}
     for: 15m
     labels: {severity: warning, job: {{ .Release.Namespace }}/{{ $name }}}

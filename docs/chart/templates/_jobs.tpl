@@ -50,6 +50,15 @@ spec:
         - bash
         - -ec
         - |
+          {{- if .remote }}
+          # rclone stores renewed OAuth tokens in its configuration, so that needs a writable copy.
+          if grep -qs '^token *=' "$RCLONE_CONFIG"; then
+            own={{ if .claim }}${PWD}{{ else }}/var/tmp{{ end }}/.rclone-
+            copy=$own$(sha256sum <"$RCLONE_CONFIG" | cut -c-16).conf
+            [ -e "$copy" ] || { rm -f "$own"*; install -m 600 "$RCLONE_CONFIG" "$copy"; }
+            export RCLONE_CONFIG=$copy
+          fi
+          {{- end }}
           {{- .script | nindent 10 }}
         {{- range .args }}
         - {{ replace "$" "$$" . | quote }}

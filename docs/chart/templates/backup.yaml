@@ -28,10 +28,10 @@ keep_newest {{ int .keep }}
 {{- end }}
 
 {{- define "quoris.backup.continuous" -}}
-# Process 1 ignores a signal for which it has no handler, so the shell passes SIGTERM on.
-quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }}
+# The shell passes SIGTERM on, and waits for the last upload.
+quoris backup --follow{{ with .retention }} --retention {{ . }}{{ end }}{{ with .newSource }} --new-source {{ . }}{{ end }}
   {{- with .release }} --release {{ . }}{{ end }}{{ if .remoteSecret }} --remote "$REMOTE" --init{{ end }} --from {{ include "quoris.server" . }} current &
-trap 'kill $!' TERM
+trap 'kill $!; wait $!' TERM
 wait $!
 {{- end }}
 
