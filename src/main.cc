@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -14,6 +15,7 @@
 #include <list>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "admin/rows/rows.h"
@@ -292,8 +294,9 @@ int run_check_remote(const std::string& remote) {
   if (!loop) return fail(loop.error(), kNotChecked);
   net::UvDisk disk(**loop);
   program::Rclone store(remote);
+  net::UvClock clock;
   return report_backup_check(tools::remote::check(
-      {.disk = disk, .store = store, .spool = spool_file, .print = print_to(stdout)}));
+      {.disk = disk, .store = store, .spool = spool_file, .print = print_to(stdout)}, clock));
 }
 
 int run_check(const CommandLine& line) {
@@ -415,6 +418,19 @@ Status check_backup_file(const std::string& path) {
   return archive ? ok() : Status(archive.error());
 }
 
+// The backup first gets a moment to receive the last writes. Kubernetes allows 30 s in all.
+void end_after_last_upload(Timers& timers, program::UploadThread& uploads) {
+  constexpr uint64_t kDrainUs = 1'500'000;
+  constexpr std::chrono::seconds kUploadLimit(25);
+  print_to(stdout)("stopping: uploading the rest");
+  static_cast<void>(timers.schedule(kDrainUs, [&uploads, kUploadLimit] {
+    const Status done = uploads.finish(kUploadLimit);
+    if (!done) _exit(fail({Errc::io, "the remote lacks the last writes: " + done.error().message}));
+    print_to(stdout)("stopped: the remote has all that the directory has");
+    _exit(EXIT_SUCCESS);
+  }));
+}
+
 int run_backup(const tools::BackupOptions& options, const ToolContext& context) {
   const bool is_streamed = options.directory == "-";
   if (is_streamed && isatty(STDOUT_FILENO) != 0) {
@@ -430,13 +446,24 @@ int run_backup(const tools::BackupOptions& options, const ToolContext& context) 
   program::UploadThread uploads(context.disk, options);
   program::Rclone store(options.remote);
   net::UvRng rng;
+  const tools::Client::Edge edge = context.network.edge(options.server);
+  bool is_stopping = false;
+  Result<std::unique_ptr<net::Signals>> signals = std::unique_ptr<net::Signals>();
+  if (options.follows && !options.remote.empty()) {
+    signals = net::Signals::open(context.loop, [&](int signal) {
+      if (signal != SIGHUP && !std::exchange(is_stopping, true))
+        end_after_last_upload(edge.timers, uploads);
+    });
+  }
+  if (!signals) return fail(signals.error());
   return exit_status(tools::run_backup(
       {.disk = context.disk,
-       .edge = context.network.edge(options.server),
+       .edge = edge,
        .standard_output = output,
        .check_file = check_backup_file,
        .settings = settings,
        .print = print_to(is_streamed ? stderr : stdout),
+       .is_stopping = [&is_stopping] { return is_stopping; },
        .uploads = options.remote.empty() ? nullptr : &uploads,
        .store = &store,
        .rng = &rng,

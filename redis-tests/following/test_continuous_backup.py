@@ -179,6 +179,30 @@ class Standalone(ContinuousTest):
         self.assertEqual(call(self.target, "ACL", "USERS"), [b"app", b"default"])
         self.assertEqual(call(self.target, "AUTH", "app", "old"), b"OK")
 
+    def test_settings_are_restored_as_they_were_at_the_moment(self):
+        source, = self.site()
+        self.follow(source)
+        before = self.next_heartbeat()
+        call(source, "CONFIG", "SET", "search-timeout", 4321)
+        self.wait(lambda: "4321" in (self.backup / "quoris.users-log").read_text())
+        for flags, is_changed in ((), True), (("--until", before), False):
+            self.quoris("restore", self.backup, "--settings", *flags, *self.to)
+            self.assertEqual(b"4321" in call(self.target, "CONFIG", "GET", "search-timeout"),
+                             is_changed)
+
+    def test_a_restore_of_the_directory_lets_it_continue(self):
+        source, = self.site()
+        self.follow(source, "--from", url(self.target))
+        call(source, "FLUSHDB")
+        self.catch_up(source)
+        self.assertIn("flush", (self.backup / "quoris.marks").read_text())
+        source.kill()
+        self.wait(lambda: "not a member" in self.said())
+        self.quoris("restore", self.backup, "--users", "--settings", *self.to)
+        self.wait(lambda: self.said().count("following") == 2)
+        self.check_current(self.target)
+        self.assertNotIn("gap", self.said())
+
     def test_a_closed_stream_is_logged_as_a_reconnection(self):
         self.follow(self.target)
 
@@ -332,7 +356,7 @@ class FromRedis(ContinuousTest):
         self.assertEqual(self.quoris("check", self.backup).count(b"restorable from"), 1)
         moment(0.5)
         self.follow(source, "--retention", "1s")
-        self.assertEqual(len(list(self.backup.glob("base-*"))), 1)
+        self.wait(lambda: call(source, "INCR", "n") and len(list(self.backup.glob("base-*"))) == 1)
         self.check_current(source)
 
     def test_a_redis_that_restarts_empty_is_refused_until_it_is_named(self):

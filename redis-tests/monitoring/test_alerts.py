@@ -38,7 +38,6 @@ FAULTS = {
     **{f"Quoris{alert}": {f'quoris_condition{{name="{name}"}}': 1}
        for alert, name in RELEASED.items()},
     "QuorisBackupRefused": {'quoris_condition{name="backup-refused"}': 1},  # a notice
-    "QuorisBackupRemoteLagging": {'quoris_condition{name="backup-remote-lagging"}': 1},
     "QuorisBackupGap": {'quoris_condition{name="backup-gap"}': 1},
     "QuorisDown": {"up": 0},
     "QuorisSystemMemoryHigh": {"redis_memory_used_rss_bytes": 950},

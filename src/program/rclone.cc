@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "net/mapped_file.h"
 #include "net/os_error.h"
+#include "tools/remote/rclone_config.h"
 
 namespace quoris::program {
 
@@ -24,7 +25,19 @@ constexpr auto kRcloneFlags = std::to_array<std::string_view>(
     {"--contimeout=10s", "--timeout=30s", "--retries=1", "--low-level-retries=3", "--log-format=",
      "--ask-password=false", "--dry-run=false", "--interactive=false", "--progress=false"});
 
+// Spares the request with which rclone finds out whether a path is a file. A download needs it.
+constexpr const char* kRcloneNoProbe = "--s3-no-head-object";
+
+// Storage classes whose files can't be downloaded, in lower case.
+constexpr auto kArchiveTiers =
+    std::to_array<std::string_view>({"glacier", "deep_archive", "archive"});
+
 // rclone has no exit status for these.
+constexpr auto kRcloneArchiveTexts = std::to_array<std::string_view>(
+    {"InvalidObjectState", "restore first", "BlobArchived", "archive tier"});
+constexpr auto kRcloneFullTexts = std::to_array<std::string_view>(
+    {"QuotaExceeded", "quota exceeded", "StorageFull", "cap_exceeded", "cap exceeded",
+     "no space left", "InsufficientStorage", "Insufficient Storage", "insufficient_space"});
 constexpr auto kRcloneDamageTexts = std::to_array<std::string_view>(
     {"failed to authenticate decrypted block", "too short to be encrypted", "bad magic",
      "truncated block header"});
@@ -50,6 +63,8 @@ Error rclone_error(const net::ProgramResult& result) {
   };
   Errc code = result.status == kNoFolder || result.status == kNoFile ? Errc::not_found : Errc::io;
   if (std::ranges::any_of(kRcloneDamageTexts, says)) code = Errc::corrupt;
+  if (std::ranges::any_of(kRcloneArchiveTexts, says)) code = Errc::unsupported;
+  if (std::ranges::any_of(kRcloneFullTexts, says)) code = Errc::no_space;
   if (std::ranges::any_of(kRcloneConfigTexts, says)) code = Errc::invalid_argument;
   // A message of the S3 client continues on further lines.
   const size_t failure = result.errors.rfind("Failed to ");
@@ -58,21 +73,6 @@ Error rclone_error(const net::ProgramResult& result) {
   if (lines.empty()) lines.push_back(fmt::format("exit status {}", result.status));
   if (code == Errc::invalid_argument) lines.emplace_back("(RCLONE_CONFIG names that file)");
   return {code, fmt::format("rclone: {}", fmt::join(lines, " "))};
-}
-
-// Returns the value of a string in the top level of rclone's indented JSON.
-std::string rclone_field(const std::string& json, std::string_view name) {
-  const std::string key = fmt::format("\n\t\"{}\": \"", name);
-  const size_t at = json.find(key);
-  if (at == std::string::npos) return {};
-  return json.substr(at + key.size(), json.find('"', at + key.size()) - at - key.size());
-}
-
-// Returns true for a line of the configuration or the environment that stores plain contents.
-bool turns_encryption_off(const std::string& line) {
-  const std::string lower = to_lower(line);
-  return lower.find("no_data_encryption") < lower.find('=') && !lower.ends_with("false") &&
-         !lower.ends_with('0');
 }
 
 }  // namespace
@@ -92,45 +92,74 @@ std::string Rclone::path_of(const std::string& name) const {
   return remote_ + (remote_.ends_with(':') || remote_.ends_with('/') ? "" : "/") + name;
 }
 
-Result<bool> Rclone::is_encrypted() {
-  // This resolves an alias.
-  const Result<std::string> features = run({"backend", "features", remote_});
-  if (!features) return features.error();
-  if (!rclone_field(*features, "String").starts_with("Encrypted drive")) return false;
-  const std::string section = rclone_field(*features, "Name");
-  const Result<std::string> config = run({"config", "show", section.substr(0, section.find('{'))});
+Result<tools::remote::StoreSetup> Rclone::inspect() {
+  const Result<std::string> config = run({"config", "show"});
   if (!config) return config.error();
-  std::vector<std::string> settings = rclone_lines(*config);
-  for (char** entry = environ; *entry != nullptr; ++entry) settings.emplace_back(*entry);
-  return std::ranges::none_of(settings, turns_encryption_off);
+  std::vector<std::string> variables;
+  for (char** entry = environ; *entry != nullptr; ++entry) variables.emplace_back(*entry);
+  return tools::remote::resolve_remote(remote_, *config, variables);
 }
 
-Result<std::vector<std::string>> Rclone::list(const std::string& folder) {
-  const Result<std::string> text = run({"lsf", "--dir-slash=false", path_of(folder)});
+// A key that may list only its own path tells nothing.
+bool Rclone::has_only_other_keys(const tools::remote::StoreSetup& setup) {
+  if (setup.crypt_root.empty()) return false;
+  const Result<std::string> stored = run({"lsf", "--dir-slash=false", setup.crypt_store});
+  if (!stored || std::ranges::none_of(rclone_lines(*stored), tools::remote::is_encrypted_name))
+    return false;
+  const Result<std::string> opened = run({"lsf", setup.crypt_root});
+  return opened && opened->empty();
+}
+
+Result<tools::remote::Listing> Rclone::list(const std::string& folder) {
+  const Result<std::string> text =
+      run({"lsf", "--recursive", "--fast-list", "--format=Tp", kRcloneNoProbe, path_of(folder)});
   if (!text && text.error().code != Errc::not_found) return text.error();
-  std::vector<std::string> names = rclone_lines(text ? *text : std::string());
-  std::ranges::sort(names);
-  return names;
+  tools::remote::Listing files;
+  for (const std::string& line : rclone_lines(text ? *text : std::string())) {
+    const std::string tier = to_lower(line.substr(0, line.find(';')));
+    files.push_back({.name = folder + line.substr(line.find(';') + 1),
+                     .is_archived = std::ranges::contains(kArchiveTiers, tier)});
+  }
+  std::ranges::sort(files);
+  return files;
 }
 
+// This is one request. The next listing confirms the file.
 Status Rclone::put(const std::string& name, std::string_view bytes) {
-  const auto done = run({"rcat", fmt::format("--size={}", bytes.size()), path_of(name)}, bytes);
-  return done ? ok() : Status(Error{Errc::io, done.error().message});
+  std::vector<std::string> words{"rcat",
+                                 fmt::format("--size={}", bytes.size()),
+                                 path_of(name),
+                                 "--s3-no-head",
+                                 kRcloneNoProbe,
+                                 "--s3-no-check-bucket",
+                                 "--gcs-no-check-bucket"};
+  Result<std::string> done = run(words, bytes);
+  // Only then does rclone try to create the bucket, which many keys may not do.
+  if (!done && (done.error().message.contains("NoSuchBucket") ||
+                done.error().message.contains("bucket does not exist"))) {
+    words.resize(words.size() - 2);
+    done = run(words, bytes);
+  }
+  if (done) return ok();
+  return Error{done.error().code == Errc::no_space ? Errc::no_space : Errc::io,
+               done.error().message};
 }
 
 Status Rclone::get_one(const std::string& name, const Visitor& visit) {
   const auto ends_early = [](const Result<std::string>& read) {
     return !read && read.error().message.ends_with("unexpected EOF");
   };
-  Result<std::string> bytes = run({"cat", path_of(name)});
+  const std::vector<std::string> words{"cat", "--no-traverse", path_of(name)};
+  Result<std::string> bytes = run(words);
   // A truncated file looks like a broken connection, but does so every time.
-  if (ends_early(bytes)) bytes = run({"cat", path_of(name)});
+  if (ends_early(bytes)) bytes = run(words);
   if (ends_early(bytes)) return visit(name, Error{Errc::corrupt, bytes.error().message});
   // A store without folders shows a missing file as an empty folder.
   if (bytes && bytes->empty()) return visit(name, Error{Errc::not_found, {}});
   if (bytes) return visit(name, std::string_view(*bytes));
   const Errc code = bytes.error().code;
-  if (code != Errc::not_found && code != Errc::corrupt) return bytes.error();
+  if (code != Errc::not_found && code != Errc::corrupt && code != Errc::unsupported)
+    return bytes.error();
   return visit(name, bytes.error());
 }
 
@@ -156,7 +185,7 @@ Status Rclone::get(std::span<const std::string> names, const Visitor& visit) {
 }
 
 Status Rclone::remove(std::span<const std::string> names) {
-  const auto done = run({"delete", "--files-from-raw=-", "--no-traverse", remote_},
+  const auto done = run({"delete", "--files-from-raw=-", "--no-traverse", kRcloneNoProbe, remote_},
                         fmt::format("{}\n", fmt::join(names, "\n")));
   return done ? ok() : Status(done.error());
 }

@@ -21,8 +21,9 @@ class Rclone final : public tools::remote::ObjectStore {
 
   [[nodiscard]] const std::string& name() const override { return remote_; }
 
-  [[nodiscard]] Result<bool> is_encrypted() override;
-  [[nodiscard]] Result<std::vector<std::string>> list(const std::string& folder) override;
+  [[nodiscard]] Result<tools::remote::StoreSetup> inspect() override;
+  [[nodiscard]] bool has_only_other_keys(const tools::remote::StoreSetup& setup) override;
+  [[nodiscard]] Result<tools::remote::Listing> list(const std::string& folder) override;
   [[nodiscard]] Status put(const std::string& name, std::string_view bytes) override;
   [[nodiscard]] Status get(std::span<const std::string> names, const Visitor& visit) override;
   [[nodiscard]] Status remove(std::span<const std::string> names) override;
@@ -30,7 +31,8 @@ class Rclone final : public tools::remote::ObjectStore {
 
  private:
   // Returns the output. Errors: not_found for a missing file or folder; corrupt if a file can't be
-  // decrypted; invalid_argument without rclone or its configuration; io.
+  // decrypted; unsupported if it is archived; no_space; invalid_argument without rclone or its
+  // configuration; io.
   [[nodiscard]] Result<std::string> run(std::vector<std::string> words,
                                         std::string_view input = {});
   [[nodiscard]] Status get_one(const std::string& name, const Visitor& visit);

@@ -1,8 +1,10 @@
 // UploadThread: runs the uploader of a continuous backup beside its event loop.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <string>
 #include <thread>
 
 #include "net/uv_clock.h"
@@ -20,7 +22,11 @@ class UploadThread final : public tools::Uploads {
 
   void start() override;
   void wake() override;
+  void note_restore(const std::string& state) override;
   [[nodiscard]] tools::UploadStatus status() override;
+
+  // Waits until the rest of the directory is uploaded, or that fails or takes longer than `limit`.
+  [[nodiscard]] Status finish(std::chrono::seconds limit);
 
  private:
   void run();
@@ -30,7 +36,11 @@ class UploadThread final : public tools::Uploads {
   net::UvClock clock_;
   net::UvRng rng_;
   tools::remote::UploadEnvironment env_;
-  std::mutex mutex_;  // guards the next three
+  std::mutex mutex_;  // guards the fields up to `changed_`
+  std::string restored_from_;
+  Status completion_ = Error{Errc::io, "the store has not answered in time"};
+  bool is_finishing_ = false;
+  bool has_finished_ = false;
   tools::UploadStatus status_;
   bool has_news_ = false;
   bool is_stopping_ = false;

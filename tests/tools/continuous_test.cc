@@ -10,6 +10,7 @@
 #include "sim/env/sim_env.h"
 #include "tools/continuous/pruner.h"
 #include "tools/continuous/replay.h"
+#include "tools/continuous/stream_signs.h"
 
 namespace quoris::tools::continuous::continuous_test {
 namespace {
@@ -90,7 +91,7 @@ class Directory {
     limits.bytes_max = bytes_max;
     limits.release_ms = release_ms;
     Pruner pruner(catalog_, limits, [](std::string_view /*line*/) {});
-    REQUIRE(pruner.prune(kStartS * 1'000, in_use));
+    REQUIRE(pruner.prune({.now_ms = kStartS * 1'000}, in_use));
     return catalog_.bases.size();
   }
 
@@ -244,6 +245,38 @@ TEST_CASE_METHOD(Directory, "continuous backup: damage and unknown commands need
   CHECK(restored(at(1)) == "Aa");
   options.is_partial = true;
   CHECK(restored() == "Aa");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: a daily state serves the times before the journal",
+                 "[tools]") {
+  add({"SET a 1", ping(1)});
+  add_base(100, 'B');
+  add({ping(101)});
+  Base first{.history = 1, .time_ms = kStartS * 1'000};
+  const std::string path = "backup/" + first.name();
+  first.is_daily = true;
+  REQUIRE(env.disk().rename(path, "backup/" + first.name()));
+  CHECK(restored(at(50)) == "A");
+  CHECK(printed.contains("50 s earlier than --until"));
+  CHECK(restored(at(101)) == "B");
+  CHECK(restored(at(-1)).ends_with("The earliest restorable time is 2023-11-14T22:13:20.000Z"));
+  CHECK(prune(1) == 1);
+  CHECK(restored(at(50)).starts_with("the backup doesn't reach back"));
+}
+
+TEST_CASE("continuous backup: a flush is found wherever the stream is split", "[tools]") {
+  for (const std::string command : {"FLUSHALL", "flushdb async",
+                                    "UNLINK \xFF\xFEquoris:flushall:511", "SET FLUSHALL flushdb"}) {
+    const std::string bytes = encoded({ping(1), command, ping(2)});
+    for (size_t split = 0; split < bytes.size(); ++split) {
+      FlushFinder finder;
+      const bool is_early = finder.finds_flush(bytes.substr(0, split));
+      REQUIRE((finder.finds_flush(bytes.substr(split)) || is_early) != command.starts_with("SET"));
+    }
+    CHECK(last_heartbeat_ms(bytes) == (kStartS + 2) * 1'000);
+    CHECK_FALSE(has_only_heartbeats(bytes));
+  }
+  CHECK(has_only_heartbeats(encoded({ping(1), "PING"})));
 }
 
 }  // namespace

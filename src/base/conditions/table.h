@@ -92,6 +92,8 @@ enum class Condition : uint8_t {
   sentinel_locked_out,
   follower_silent,
   follower_lagging,
+  backup_stopped,
+  backup_not_restorable,
   backup_refused,
   backup_remote_lagging,
   backup_gap,
@@ -111,8 +113,6 @@ enum class Condition : uint8_t {
   standby_users_differ,
   redis_files_stale,
   writes_set_aside,
-  backup_stopped,
-  backup_not_restorable,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.

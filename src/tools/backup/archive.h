@@ -50,6 +50,8 @@ struct Manifest {
   // These come from the dump, and are not stored a second time.
   std::string catalog = {};                           // the encoded definitions of search indexes
   std::vector<std::string> unsupported_indexes = {};  // lines of a report
+  // Not stored. Set if this is the newest state of a continuous backup or a remote: its name.
+  std::string newest_state = {};
 
   bool operator==(const Manifest&) const = default;
 };

@@ -28,20 +28,24 @@ class BackupRun {
 
   Status run() {
     const bool has_remote = !options_.remote.empty();
-    Status ready = has_remote ? remote::check_remote(*env_.store, options_) : ok();
+    Result<std::vector<std::string>> ready = std::vector<std::string>();
+    if (has_remote) ready = remote::check_remote(env_, options_);
     // An absent store does not prevent the local backup.
-    if (!ready && (ready.error().code != Errc::io || options_.directory.empty())) return ready;
+    if (!ready && (ready.error().code != Errc::io || options_.directory.empty()))
+      return ready.error();
     Status done = options_.directory == "-"    ? attempt(env_.standard_output)
                   : options_.directory.empty() ? write_temporary()
                                                : write_directory();
     if (done) env_.print("backed up " + describe_contents(manifest_));
     if (!done || !has_remote) return done;
-    if (!ready) ready = remote::check_remote(*env_.store, options_);
-    if (!ready) return ready;
+    if (!ready) ready = remote::check_remote(env_, options_);
+    if (!ready) return ready.error();
     if (!options_.directory.empty())
       archive_ = env_.map(persistence::join(options_.directory, kArchiveName));
     if (!archive_) return archive_.error();
-    return remote::upload_single(env_, options_, archive_->file, began_ms_);
+    return remote::upload_single(
+        env_, options_, source_,
+        {.archive = archive_->file, .began_ms = began_ms_, .seen = *ready});
   }
 
  private:
@@ -104,7 +108,7 @@ class BackupRun {
   Status attempt(const ByteSink& sink) {
     const Result<HostPort> address = source_.read_metadata(manifest_);
     if (!address) return address.error();
-    began_ms_ = env_.edge.wall_ms();
+    began_ms_ = source_.now_ms();
     ArchiveWriter writer(sink);
     const Download download = download_dump(
         env_.edge, source_.client.at(*address),
@@ -181,6 +185,16 @@ Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
   return read_release_flag(arguments, options);
 }
 
+Status forget_backup(const BackupEnvironment& environment, const BackupOptions& options) {
+  Client::Options at_once = options.server.client;
+  at_once.patience_us = 0;
+  Client server(environment.edge, at_once, [] {});
+  const Result<resp::Value> reply = server.query({"REPLCONF", "forget-backup", options.forgotten});
+  if (!reply) return reply.error();
+  environment.print("forgot the backup " + options.forgotten + "; its files stay");
+  return ok();
+}
+
 }  // namespace
 
 Syntax backup_syntax() {
@@ -204,8 +218,11 @@ Syntax backup_syntax() {
           {"upload-interval", "DURATION",
            "with --follow and --remote: the time between uploads; by default 20s"},
           {"retention", "DURATION",
-           "with --follow: how far back a restore can go; by default 1d. With only --remote: "
-           "removes older single backups there"},
+           "with --follow: how far back a restore can go; by default any moment of a day, and "
+           "daily states of a week. With only --remote: removes older single backups there, "
+           "except the last three"},
+          {"forget", "NAME",
+           "only makes the source forget a stopped continuous backup that `quoris status` lists"},
           {"release", "TIME", "lets the states before the gaps up to this time expire"},
           {"base-interval", "DURATION",
            "with --follow: the time between full copies; by default 6h"},
@@ -219,13 +236,17 @@ Syntax backup_syntax() {
 Result<BackupOptions> backup_options(const Arguments& arguments) {
   const Result<std::string> remote = arguments.remote();
   if (!remote) return remote.error();
-  if (arguments.operands.empty() && remote->empty())
+  const std::string forgotten = arguments.last("forget");
+  const bool has_target = !arguments.operands.empty() || !remote->empty();
+  if (has_target && !forgotten.empty()) return arguments.error("--forget takes no backup");
+  if (!has_target && forgotten.empty())
     return arguments.error("name a new directory, or - for standard output");
   const Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
   if (!server) return server.error();
   BackupOptions options{.directory = arguments.operands.empty() ? "" : arguments.operands.front(),
                         .server = *server,
                         .remote = *remote,
+                        .forgotten = forgotten,
                         .is_data_only = arguments.has("data-only"),
                         .follows = arguments.has("follow")};
   if (const Status read = read_follow_flags(arguments, options); !read) return read.error();
@@ -239,6 +260,7 @@ Error directory_in_use(const std::string& directory, const std::string& file) {
 }
 
 Status run_backup(const BackupEnvironment& environment, const BackupOptions& options) {
+  if (!options.forgotten.empty()) return forget_backup(environment, options);
   if (options.follows) return continuous::follow(environment, options);
   return BackupRun(environment, options).run();
 }

@@ -22,6 +22,7 @@ struct BackupOptions {
   std::string directory;  // "-": standard output; empty: only the remote
   Endpoint server;
   std::string remote = {};
+  std::string forgotten = {};  // --forget: the name of a backup; nothing is backed up
   bool starts_remote = false;  // --init
   bool is_unencrypted = false;
   bool has_retention = false;  // it was given
@@ -31,14 +32,14 @@ struct BackupOptions {
   int64_t base_interval_ms = kSecondsPerDay / 4 * kMsPerSecond;
   uint64_t bytes_max = 0;       // 0: the default
   std::string new_source = {};  // the id of another source that may continue the backup
-  int64_t release_ms = 0;       // see continuous::is_held()
+  int64_t release_ms = 0;       // see continuous/retention.h
   int64_t upload_interval_ms = 20 * kMsPerSecond;
 };
 
 struct UploadStatus {
   bool has_tried = false;
   Status refusal = ok();   // an error ends the backup
-  int64_t current_ms = 0;  // the time of the remote's newest state; 0 if none is known
+  int64_t current_ms = 0;  // the source's time up to which the remote restores; 0 if it doesn't
   int64_t held_ms = 0;     // the --release for all that the remote holds; 0 if it holds nothing
   std::set<std::string> uploaded_bases = {};  // their local files are no longer needed
 };
@@ -52,6 +53,8 @@ class Uploads {
   virtual void start() = 0;
   // Says that the directory has a new base, or much new journal.
   virtual void wake() = 0;
+  // Passes on BackupSource::restored_from().
+  virtual void note_restore(const std::string& state) = 0;
   [[nodiscard]] virtual UploadStatus status() = 0;
 
  protected:
@@ -68,6 +71,7 @@ struct BackupEnvironment {
   std::span<const std::string_view> settings;               // the names of those to back up
   LineSink print;
   // These are set with --remote.
+  std::function<bool()> is_stopping = [] { return false; };
   Uploads* uploads = nullptr;
   remote::ObjectStore* store = nullptr;
   Rng* rng = nullptr;

@@ -17,6 +17,8 @@ namespace quoris::tools {
 
 namespace {
 
+constexpr std::string_view kEmptyStateSuffix = "/empty";
+
 std::string_view take_word(std::string_view& line) {
   const std::string_view word = line.substr(0, line.find(' '));
   line.remove_prefix(std::min(word.size() + 1, line.size()));
@@ -129,16 +131,29 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
   Result<std::vector<std::string>> deleted = read_deleted_users(server);
   if (!deleted) return deleted.error();
   manifest.deleted_users = std::move(deleted).value();
+  Result<std::vector<std::string>> values = read_settings(server, settings);
+  if (!values) return values.error();
+  manifest.settings = std::move(values).value();
+  return ok();
+}
+
+Result<std::vector<std::string>> read_settings(Client& server,
+                                               std::span<const std::string_view> names) {
   const Result<resp::Value> config = read_cluster_config(server);
   if (!config) return config.error();
   std::map<std::string, std::string> values;
   for (size_t i = 0; i + 1 < config->items.size(); i += 2) {
     values[config->items[i].text] = config->items[i + 1].text;
   }
-  for (const std::string_view name : settings) {
-    const Result<resp::Value> reply = server.query({"CONFIG", "GET", name});
-    if (!reply) return reply.error();
-    if (!reply->items.empty()) values[std::string(name)] = field_of(*reply, name).text;
+  std::vector<std::string_view> words{"CONFIG", "GET"};
+  words.insert(words.end(), names.begin(), names.end());
+  Result<resp::Value> reply = server.call(words);
+  // Redis 6 takes only one name.
+  if (reply && !resp::error_in(*reply).empty()) reply = server.query({"CONFIG", "GET", "*"});
+  if (!reply) return reply.error();
+  for (size_t i = 0; i + 1 < reply->items.size(); i += 2) {
+    const std::string& name = reply->items[i].text;
+    if (std::ranges::contains(names, name)) values[name] = reply->items[i + 1].text;
   }
   // A backup fits a cluster of any shape, so it has no settings of the topology.
   for (const char* name :
@@ -146,10 +161,35 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
         "on-data-loss", "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
     values.erase(name);
   }
-  for (const auto& [name, value] : values) {
-    manifest.settings.push_back(fmt::format("{} {}", name, value));
-  }
-  return ok();
+  std::vector<std::string> settings;
+  settings.reserve(values.size());
+  for (const auto& [name, value] : values) settings.push_back(fmt::format("{} {}", name, value));
+  return settings;
+}
+
+Result<bool> has_keys(Client& server) {
+  const Result<resp::Value> size = server.query({"DBSIZE"});
+  if (!size) return size.error();
+  const Result<resp::Value> info = server.query({"INFO", "keyspace"});
+  if (!info) return info.error();
+  return size->integer > 0 || !info_lines(*info, "db").empty();
+}
+
+Status write_restored_state(Client& server, const std::string& state) {
+  const Result<bool> is_filled = has_keys(server);
+  if (!is_filled) return is_filled.error();
+  const std::string text = fmt::format("{}{}", state, *is_filled ? "" : kEmptyStateSuffix);
+  const Result<resp::Value> reply = server.query({"REPLCONF", "restored-from", text});
+  return reply ? ok() : Status(reply.error());
+}
+
+Result<std::string> read_restored_state(Client& server, const resp::Value& replication) {
+  const std::string text = info_field(replication, "restored_from");
+  if (text.empty() || text.ends_with(kEmptyStateSuffix))
+    return text.substr(0, text.find(kEmptyStateSuffix));
+  const Result<bool> is_filled = has_keys(server);
+  if (!is_filled) return is_filled.error();
+  return *is_filled ? text : std::string();
 }
 
 Status write_settings(Client& server, const Manifest& manifest) {

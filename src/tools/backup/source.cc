@@ -20,6 +20,12 @@ constexpr std::string_view kEmptiedSource = "emptied";
 
 }  // namespace
 
+std::vector<std::string> KnownMembers::identities() const {
+  std::vector<std::string> all = ids;
+  if (!ids.empty() && !cluster_id.empty()) all.insert(all.begin(), cluster_id);
+  return all;
+}
+
 BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOptions& options)
     : client(options.server.client), env_(environment), options_(options) {
   client.patience_us = 0;  // a mistyped address fails at once
@@ -51,7 +57,7 @@ bool BackupSource::is_fallback(const HostPort& address) const {
 
 Result<HostPort> BackupSource::read_metadata(Manifest& manifest,
                                              const std::function<void()>& on_wait) {
-  manifest = {.began_s = static_cast<uint64_t>(env_.edge.clock.wall_us() / 1'000'000)};
+  manifest = {};
   // An address of an earlier run may belong to another server by now, whose refusal is not final.
   // So a resumed backup tries one address at a time, to know which one has refused.
   const bool is_resuming = members_.empty() && !known_.ids.empty();
@@ -75,7 +81,48 @@ Status BackupSource::read_metadata_of(Client& server, Manifest& manifest) {
   if (!info) return info.error();
   if (std::string missing = info_field(*info, "master_missing_data"); !missing.empty())
     manifest.missing_data.push_back(std::move(missing));
-  return read_members(server);
+  Status read = read_stream(server, *info);
+  if (read) read = read_members(server);
+  if (read) read = read_clock(server);
+  manifest.began_s = static_cast<uint64_t>(now_ms() / kMsPerSecond);
+  return read;
+}
+
+Status BackupSource::refresh(Client& server) {
+  const Result<resp::Value> info = server.call({"INFO", "replication"});
+  if (!info) return info.error();
+  const Status read = read_stream(server, *info);
+  return read ? read_clock(server) : read;
+}
+
+Status BackupSource::read_stream(Client& server, const resp::Value& replication) {
+  const bool has_stream = info_number(replication, "repl_backlog_active") == 1;
+  stream_id_ = has_stream ? info_field(replication, "master_replid") : "";
+  stream_offset_ = info_number(replication, "master_repl_offset");
+  Result<std::string> state = read_restored_state(server, replication);
+  if (!state && state.error().code == Errc::io) return state.error();
+  restored_from_ = state ? std::move(state).value() : "";
+  return ok();
+}
+
+Status BackupSource::read_clock(Client& server) {
+  const Result<resp::Value> info = server.call({"INFO", "server"});
+  if (!info) return info.error();
+  std::optional<int64_t> time_us = parse_int64(info_field(*info, "server_time_usec"));
+  if (!time_us) {
+    const Result<resp::Value> time = server.call({"TIME"});
+    if (!time) return time.error();
+    if (time->items.size() != 2) return ok();
+    time_us = parse_int64(time->items[0].text).value_or(0) * kUsPerSecond +
+              parse_int64(time->items[1].text).value_or(0);
+  }
+  clock_lead_us_ = *time_us - static_cast<int64_t>(env_.edge.monotonic_us());
+  return ok();
+}
+
+int64_t BackupSource::now_ms() const {
+  if (!clock_lead_us_) return env_.edge.wall_ms();
+  return (static_cast<int64_t>(env_.edge.monotonic_us()) + *clock_lead_us_) / kUsPerMs;
 }
 
 // An address may lead to another server: behind a tunnel or a mapped port, or after a total loss.
@@ -105,8 +152,10 @@ Status BackupSource::check_identity(Client& server, const resp::Value& nodes) {
     id = info_field(*about, "run_id");
   }
   if (id.empty()) id = address;
-  if (id == options_.new_source) {
+  const bool continues = !restored_from_.empty() && restored_from_ == newest_state();
+  if (continues || id == options_.new_source) {
     members_.clear();
+    is_continuation_ = continues;
     is_accepted_ = true;
     known_ = {.from = known_.from, .cluster_id = cluster_id};
     return ok();

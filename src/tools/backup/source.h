@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,9 @@ struct KnownMembers {
   std::string cluster_id =
       {};  // empty if unknown; not in kFields, so that stored files without it open
 
+  // Returns the cluster id and the node ids; none for a Redis.
+  [[nodiscard]] std::vector<std::string> identities() const;
+
   bool operator==(const KnownMembers&) const = default;
 
   static constexpr FieldList<&KnownMembers::from, &KnownMembers::ids, &KnownMembers::addresses>
@@ -34,6 +38,23 @@ class BackupSource {
   [[nodiscard]] Result<HostPort> read_metadata(
       Manifest& manifest, const std::function<void()>& on_wait = [] {});
 
+  // Reads the clock and restored_from() again.
+  [[nodiscard]] Status refresh(Client& server);
+
+  // The source's time. Only if it tells none, this machine's.
+  [[nodiscard]] int64_t now_ms() const;
+
+  // The name of the state from which the source was restored, or an empty string.
+  [[nodiscard]] const std::string& restored_from() const { return restored_from_; }
+
+  // The position of its replication stream at the last reading. Without a stream, no id.
+  [[nodiscard]] const std::string& stream_id() const { return stream_id_; }
+
+  [[nodiscard]] uint64_t stream_offset() const { return stream_offset_; }
+
+  // The source is another one than before, and was restored from the backup's newest state.
+  [[nodiscard]] bool is_continuation() const { return is_continuation_; }
+
   void try_last(HostPort address);
 
   // Accepts only the source of an earlier run. Its members are fallbacks, unless --from differs.
@@ -44,14 +65,18 @@ class BackupSource {
   [[nodiscard]] Status check_empty_history();
 
   // A full copy has been stored.
-  void note_copy() { is_accepted_ = false; }
+  void note_copy() { is_accepted_ = is_continuation_ = false; }
 
   [[nodiscard]] const KnownMembers& known() const { return known_; }
 
   Client::Options client;
+  // Returns the name of the backup's newest state.
+  std::function<std::string()> newest_state = [] { return std::string(); };
 
  private:
   [[nodiscard]] Status read_metadata_of(Client& server, Manifest& manifest);
+  [[nodiscard]] Status read_clock(Client& server);
+  [[nodiscard]] Status read_stream(Client& server, const resp::Value& replication);
   [[nodiscard]] Status read_members(Client& server);
   [[nodiscard]] Status check_identity(Client& server, const resp::Value& nodes);
   [[nodiscard]] bool is_fallback(const HostPort& address) const;
@@ -60,7 +85,12 @@ class BackupSource {
   const BackupOptions& options_;
   std::set<std::string> members_;  // all ids that this run has seen
   KnownMembers known_;
-  bool is_accepted_ = false;  // by --new-source, since the last full copy
+  std::optional<int64_t> clock_lead_us_;  // of the source's clock over the monotonic one
+  std::string restored_from_;
+  std::string stream_id_;
+  uint64_t stream_offset_ = 0;
+  bool is_accepted_ = false;  // as another source, since the last full copy
+  bool is_continuation_ = false;
 };
 
 // Fails if the download has failed, or could not be restored.

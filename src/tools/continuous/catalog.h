@@ -1,14 +1,16 @@
 // Catalog: the files of a continuous backup.
 //
-//   base-HISTORY-OFFSET-TIME.zst   an archive; TIME is in Unix ms, just after its snapshot began
+//   base-HISTORY-OFFSET-TIME.zst   an archive; TIME is the source's, just after its snapshot began
+//   daily-HISTORY-OFFSET-TIME.zst  a former base, whose journal is gone
 //   journal-HISTORY-OFFSET.qjnl    see persistence/journal_files.h
 //   quoris.members, quoris.source  see members_file.h
 //   quoris.users-log               see users_log.h
+//   quoris.marks                   a record with the fields of Marks
 //   quoris.remote                  see tools/remote/claim.h
 #pragma once
 
 #include <cstdint>
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +26,7 @@ struct Base {
   uint64_t history = 0;
   uint64_t offset = 0;
   int64_t time_ms = 0;
+  bool is_daily = false;  // not stored, because its list tells
 
   [[nodiscard]] std::string name() const;
 
@@ -34,21 +37,35 @@ struct Base {
 
 [[nodiscard]] std::string journal_prefix(uint64_t history);
 
-// The last base before a gap is *held*: with its journal, it may be the only copy of lost data.
-// `release_ms` releases it if that is its own time, or if the gap had ended by then.
-[[nodiscard]] bool is_held(std::span<const Base> bases, size_t base, int64_t release_ms);
+// Names the state at the end of a journal. A restore leaves this name in its target, so that the
+// target's backup can continue from there.
+[[nodiscard]] std::string state_name(uint64_t offset, int64_t time_ms);
 
-// Returns the time that releases all held bases, or 0 if there is none.
-[[nodiscard]] int64_t newest_held_ms(std::span<const Base> bases, int64_t release_ms);
+struct KeptBase {
+  Base id = {};
+  bool ends_in_gap = false;  // a base follows that its journal doesn't reach
+};
+
+// What the retention must know besides the bases.
+struct Marks {
+  std::optional<Base> flush = std::nullopt;  // a position shortly before the last one
+  std::vector<uint64_t> continuations = {};  // histories that began with a restore of the last
+};
 
 struct Catalog {
   Disk& disk;
   std::string directory;
-  std::vector<Base> bases = {};             // the oldest first
+  std::vector<Base> bases = {};    // the oldest first
+  std::vector<Base> dailies = {};  // likewise
+  Marks marks = {};
   std::vector<std::string> leftovers = {};  // unfinished files, and journals without a base
   std::vector<std::string> foreign = {};
 
   [[nodiscard]] Status load();
+  [[nodiscard]] Status save_marks() const;
+  [[nodiscard]] std::vector<KeptBase> kept_bases() const;
+  // Returns the state_name() of the end of the last journal; an empty one if that is unreadable.
+  [[nodiscard]] std::string newest_state() const;
   [[nodiscard]] std::string path_of(const Base& base) const;
   // The files are not yet opened.
   [[nodiscard]] persistence::JournalFiles journal_of(uint64_t history) const;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,10 +13,12 @@
 #include "rdb/dialect.h"
 #include "resp/link_frames.h"
 #include "resp/psync_reply.h"
+#include "tools/backup/metadata.h"
 #include "tools/backup/source.h"
 #include "tools/continuous/catalog.h"
 #include "tools/continuous/members_file.h"
 #include "tools/continuous/pruner.h"
+#include "tools/continuous/stream_signs.h"
 #include "tools/continuous/users_log.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
@@ -35,7 +38,9 @@ class BackupFollower {
         options_(options),
         source_(environment, options),
         catalog_{.disk = environment.disk, .directory = options.directory},
-        pruner_(catalog_, options, [this](std::string_view line) { log(std::string(line)); }) {}
+        pruner_(catalog_, options, [this](std::string_view line) { log(std::string(line)); }) {
+    source_.newest_state = [this] { return catalog_.newest_state(); };
+  }
 
   Status run() {
     Status ready = env_.disk.make_directory(options_.directory);
@@ -45,7 +50,8 @@ class BackupFollower {
       return directory_in_use(options_.directory, catalog_.foreign.front());
     const auto lock = env_.disk.lock(options_.directory);
     if (!lock) return lock.error();
-    if (options_.release_ms > env_.edge.wall_ms())
+    const auto is_later = [this](const Base& base) { return base.time_ms >= options_.release_ms; };
+    if (options_.release_ms > env_.edge.wall_ms() && std::ranges::none_of(catalog_.bases, is_later))
       return Error{Errc::invalid_argument, "--release needs a time in the past"};
     if (!start_uploads()) return disk_;
     if (const Status read = users_.load(catalog_); !read)
@@ -55,6 +61,7 @@ class BackupFollower {
     bool is_open = false;
     for (bool has_answered = !catalog_.bases.empty();;) {
       const Result<HostPort> address = source_.read_metadata(manifest_);
+      if (address) note_source();
       // Opening prunes. Until the source answers, the backup may be the only copy of its data.
       if (address && !std::exchange(is_open, true) && !check_disk(open())) return disk_;
       has_answered = has_answered || address;
@@ -75,7 +82,6 @@ class BackupFollower {
   // A failed full copy is expensive for the source.
   static constexpr uint64_t kCopyPauseMaxUs = 60 * kUsPerSecond;
   static constexpr uint64_t kBasePauseMaxUs = 16 * kCopyPauseMaxUs;
-  static constexpr uint64_t kPruneIntervalUs = 60 * kUsPerSecond;
   static constexpr uint64_t kPruneIntervalBytes = Pruner::kFreeBytesMin / 4;
 
   void log(const std::string& line) const {
@@ -123,13 +129,45 @@ class BackupFollower {
     if (env_.uploads != nullptr) env_.uploads->wake();
   }
 
+  void note_source() {
+    constexpr int64_t kSkewMaxS = 300;
+    if (env_.uploads != nullptr) env_.uploads->note_restore(source_.restored_from());
+    const int64_t skew_s = (env_.edge.wall_ms() - source_.now_ms()) / kMsPerSecond;
+    const bool is_skewed = std::abs(skew_s) > kSkewMaxS;
+    if (std::exchange(is_skewed_, is_skewed) || !is_skewed) return;
+    log(
+        fmt::format("WARNING: this machine's clock is {} s {} the source's. States get the "
+                    "source's time, and expire by the earlier clock",
+                    std::abs(skew_s), skew_s > 0 ? "ahead of" : "behind"));
+  }
+
+  // The stream carries no settings, so they are read every few seconds, along with the clock.
+  void poll(Client& server) {
+    constexpr int64_t kPollMs = 5 * kMsPerSecond;
+    if (env_.is_stopping() && !std::exchange(has_seen_stop_, true)) poll_at_us_ = 0;
+    if (env_.edge.monotonic_us() < poll_at_us_) return;
+    const Status refreshed = source_.refresh(server);
+    if (refreshed) note_source();
+    if (refreshed && !options_.is_data_only) {
+      const Result<std::vector<std::string>> settings = read_settings(server, env_.settings);
+      if (settings && check_disk(journal_->sync())) {
+        check_disk(users_.record_settings(catalog_, catalog_.bases.back().history, journal_->end(),
+                                          *settings));
+      }
+      if (!settings && settings.error().code != Errc::io && !std::exchange(lacks_settings_, true))
+        log("WARNING: cannot read the settings: " + settings.error().message);
+    }
+    poll_at_us_ = env_.edge.monotonic_us() +
+                  static_cast<uint64_t>(std::min(kPollMs, options_.upload_interval_ms) * kUsPerMs);
+  }
+
   // --- the remote -------------------------------------------------------------------------------
 
   // A full copy is expensive for the source, so a new backup briefly waits for a refusal.
   bool start_uploads() {
     if (env_.uploads == nullptr) return true;
     env_.uploads->start();
-    const uint64_t until_us = env_.edge.monotonic_us() + 5 * kUsPerSecond;
+    const uint64_t until_us = env_.edge.monotonic_us() + 15 * kUsPerSecond;
     while (check_uploads() && catalog_.bases.empty() && !uploads_.has_tried &&
            env_.edge.monotonic_us() < until_us) {
       env_.edge.pause(kFirstPauseUs / 2);
@@ -144,8 +182,9 @@ class BackupFollower {
 
   // Returns true if a state before a gap is held, here or at the remote.
   bool report_held_states() {
+    const Retention retention{.options = options_, .marks = catalog_.marks};
     const int64_t held_ms =
-        std::max(newest_held_ms(catalog_.bases, options_.release_ms), uploads_.held_ms);
+        std::max(retention.newest_held_ms(catalog_.kept_bases()), uploads_.held_ms);
     if (std::exchange(held_ms_, held_ms) != held_ms && held_ms != 0) {
       log("WARNING: keeping the state before a gap. Restore what you need, and then restart the "
           "backup with --release " +
@@ -167,9 +206,12 @@ class BackupFollower {
       has_streamed_ = true;
       is_copying_ = false;
       problem_.clear();
-      acknowledge_at_us_ = 0;
+      acknowledge_at_us_ = poll_at_us_ = 0;
+      heartbeat_ms_.reset();
       stream_ = &connection;
+      Client polled(env_.edge, source_.client.at(address), [this] { keep_following(); });
       while (done) {
+        poll(polled);
         done = receive();
         if (done) maintain(address);
       }
@@ -178,15 +220,23 @@ class BackupFollower {
     });
   }
 
+  // Called while another connection waits.
+  void keep_following() {
+    acknowledge();
+    if (stream_->has_input()) static_cast<void>(receive());
+  }
+
   Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) {
     const bool is_for_stream = stream_ == nullptr;
     const bool wants_users = is_for_stream && !options_.is_data_only;
     // Other servers may refuse these without harm.
-    const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory,
-                                        "revocations", "1", "frames", wants_users ? "1" : "0"});
+    const auto quoris =
+        connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory, "remote",
+                        options_.remote, "revocations", "1", "frames", wants_users ? "1" : "0"});
+    is_quoris_ = quoris && quoris->text.starts_with("QUORIS");
     if (is_for_stream) frames_.reset();
     if (quoris && quoris->text.starts_with(resp::kFramedIdentity)) frames_.emplace();
-    if (quoris && !quoris->text.starts_with("QUORIS"))
+    if (quoris && !is_quoris_)
       static_cast<void>(connection.ask({"REPLCONF", "version", rdb::kValkeyVersionAnnounced}));
     const auto allowed = connection.ask({"REPLCONF", "capa", "eof", "capa", "psync2"});
     if (!allowed) return allowed.error();
@@ -211,12 +261,14 @@ class BackupFollower {
         check_disk(journal_->start(reply->id, journal_->end()));
       return disk_;
     }
-    if (!catalog_.bases.empty())
+    if (source_.is_continuation())
+      log("continuing with the source that was restored from this backup's newest state");
+    else if (!catalog_.bases.empty())
       log("WARNING: the journal can't be continued, so the backup has a gap until the next base");
     is_copying_ = true;
     const Base base{.history = catalog_.bases.empty() ? 1 : catalog_.bases.back().history + 1,
                     .offset = reply->offset,
-                    .time_ms = env_.edge.wall_ms()};
+                    .time_ms = source_.now_ms()};
     auto journal = std::make_unique<JournalFiles>(catalog_.journal_of(base.history));
     Status done = write_base(client, connection, base, [&] {
       if (manifest_.keys == 0 && base.history > 1 && (!journal_ || journal_->id() != reply->id)) {
@@ -224,6 +276,9 @@ class BackupFollower {
         save_members();
         if (!accepted) return accepted;
       }
+      std::erase(catalog_.marks.continuations, base.history);  // of an interrupted attempt
+      if (source_.is_continuation()) catalog_.marks.continuations.push_back(base.history);
+      if (base.history > 1) check_disk(catalog_.save_marks());
       check_disk(journal->start(reply->id, reply->offset));
       return disk_;
     });
@@ -252,9 +307,29 @@ class BackupFollower {
 
   Status append(std::string_view bytes) {
     journal_->size_files_for(pruner_.size_limit());
-    check_disk(journal_->append(bytes, env_.edge.wall_ms()));
+    // Bytes from the source's backlog are older than their arrival.
+    if (const auto time_ms = is_quoris_ ? last_heartbeat_ms(bytes) : std::nullopt)
+      heartbeat_ms_ = time_ms;
+    appended_ms_ = source_.now_ms();
+    if (heartbeat_ms_) appended_ms_ = std::min(appended_ms_, *heartbeat_ms_ + kMsPerSecond);
+    if (flush_finder_.finds_flush(bytes)) note_flush();
+    check_disk(journal_->append(bytes, appended_ms_));
     unpruned_bytes_ += bytes.size();
     return disk_;
+  }
+
+  // A flush may arrive in many parts. The mark of the first one also covers the others.
+  void note_flush() {
+    const Base flush{.history = catalog_.bases.back().history,
+                     .offset = journal_->end(),
+                     .time_ms = appended_ms_};
+    std::optional<Base>& last = catalog_.marks.flush;
+    if (last && last->history == flush.history &&
+        std::abs(flush.time_ms - last->time_ms) < kMsPerMinute) {
+      return;
+    }
+    last = flush;
+    check_disk(catalog_.save_marks());
   }
 
   // If the backup's user has lost ACL LIST, only deletions are recorded.
@@ -280,14 +355,24 @@ class BackupFollower {
     if (stream_ == nullptr || env_.edge.monotonic_us() < acknowledge_at_us_) return;
     if (!check_disk(journal_->sync()) || !check_uploads()) return;
     acknowledge_at_us_ = env_.edge.monotonic_us() + kUsPerSecond;
-    const bool awaits_upload = env_.uploads != nullptr && uploads_.current_ms == 0;
-    const int64_t current_ms = awaits_upload ? catalog_.bases.front().time_ms : uploads_.current_ms;
-    const int64_t lag_s = std::max<int64_t>(env_.edge.wall_ms() - current_ms, 0) / kMsPerSecond;
+    std::string_view kind = "local-lag";
+    int64_t state_ms = appended_ms_ != 0 ? appended_ms_ : catalog_.bases.back().time_ms;
+    if (env_.uploads != nullptr) {
+      kind = uploads_.current_ms == 0 ? "remote-wait" : "remote-lag";
+      state_ms = uploads_.current_ms == 0 ? catalog_.bases.front().time_ms : uploads_.current_ms;
+    }
     // The source raises the alerts. Redis ignores the words after the offset.
     stream_->send({"REPLCONF", "ACK", std::to_string(journal_->end()), "backup-held",
-                   report_held_states() ? "1" : "0", awaits_upload ? "remote-wait" : "remote-lag",
-                   env_.uploads != nullptr ? std::to_string(lag_s) : "none"});
+                   report_held_states() ? "1" : "0", kind, std::to_string(age_s(state_ms))});
     stream_->flush();
+  }
+
+  // A state ages by the monotonic clock, so a clock that is set back hides no lag.
+  int64_t age_s(int64_t state_ms) {
+    const int64_t now_ms = static_cast<int64_t>(env_.edge.monotonic_us()) / kUsPerMs;
+    if (std::exchange(reported_ms_, state_ms) != state_ms)
+      reported_since_ms_ = now_ms - std::max<int64_t>(source_.now_ms() - state_ms, 0);
+    return (now_ms - reported_since_ms_) / kMsPerSecond;
   }
 
   // --- bases ------------------------------------------------------------------------------------
@@ -319,6 +404,7 @@ class BackupFollower {
     });
     if (!received || !check_disk(done)) return done;
     log("new base: " + describe_contents(manifest_));
+    newest_base_us_ = env_.edge.monotonic_us();
     check_disk(prune());
     if (env_.uploads != nullptr) env_.uploads->wake();
     return disk_;
@@ -326,13 +412,9 @@ class BackupFollower {
 
   // Uses a second connection, so that the journal has no gap and stays current meanwhile.
   Status add_base(const HostPort& address) {
-    const auto keep_following = [this] {
-      acknowledge();
-      if (stream_->has_input()) static_cast<void>(receive());
-    };
-    if (const auto read = source_.read_metadata(manifest_, keep_following); !read)
-      return read.error();
-    Client client(env_.edge, source_.client.at(address), keep_following);
+    const auto on_wait = [this] { keep_following(); };
+    if (const auto read = source_.read_metadata(manifest_, on_wait); !read) return read.error();
+    Client client(env_.edge, source_.client.at(address), on_wait);
     return client.retry([&](Connection& connection) -> Status {
       const uint64_t offset_min = std::min(journal_->end(), catalog_.bases.back().offset + 1);
       const Result<PsyncReply> reply = request_sync(connection, nullptr);
@@ -342,7 +424,7 @@ class BackupFollower {
         return connection.close("it offers an old snapshot, which another follower still reads");
       const Base base{.history = catalog_.bases.back().history,
                       .offset = reply->offset,
-                      .time_ms = env_.edge.wall_ms()};
+                      .time_ms = source_.now_ms()};
       return write_base(client, connection, base, [&] {
         // Otherwise Quoris counts the copy as failed, and delays the next ones.
         connection.send({"REPLCONF", "ACK", std::to_string(base.offset)});
@@ -363,10 +445,11 @@ class BackupFollower {
     if ((has_grown || now_us >= prune_at_us_) && !check_disk(prune())) return;
     const Base& newest = catalog_.bases.back();
     // Only a base lets older journal files go, but it saves nothing if it is larger than they are.
-    const bool is_due = env_.edge.wall_ms() >= newest.time_ms + options_.base_interval_ms ||
+    // A base whose time is far ahead comes from a wrong clock, and is replaced too.
+    const bool is_due = std::abs(source_.now_ms() - newest.time_ms) >= options_.base_interval_ms ||
                         journal_->disk_bytes_from(newest.offset) >
                             std::max(pruner_.size_limit() / 4, pruner_.newest_base_bytes());
-    if (!is_due || now_us < retry_base_at_us_) return;
+    if (!is_due || now_us < retry_base_at_us_ || env_.is_stopping()) return;
     const Status added = add_base(address);
     save_members();
     base_pause_us_ = added ? 0 : std::clamp(2 * base_pause_us_, kCopyPauseMaxUs, kBasePauseMaxUs);
@@ -380,9 +463,12 @@ class BackupFollower {
 
   Status prune(std::string unfinished_base = {}) {
     unpruned_bytes_ = 0;
-    prune_at_us_ = env_.edge.monotonic_us() + kPruneIntervalUs;
+    const uint64_t now_us = env_.edge.monotonic_us();
+    prune_at_us_ = now_us + static_cast<uint64_t>(std::min(kMsPerMinute, options_.retention_ms)) *
+                                uint64_t{kUsPerMs};
     Status done = pruner_.prune(
-        env_.edge.wall_ms(),
+        {.now_ms = std::min(source_.now_ms(), env_.edge.wall_ms()),
+         .quiet_ms = static_cast<int64_t>(now_us - newest_base_us_) / kUsPerMs},
         {.journal = stream_ != nullptr ? journal_.get() : nullptr,
          .base = std::move(unfinished_base),
          .uploaded_bases = env_.uploads != nullptr ? &uploads_.uploaded_bases : nullptr});
@@ -410,8 +496,14 @@ class BackupFollower {
   Connection* stream_ = nullptr;
   std::optional<resp::LinkFrameReader> frames_;  // if the stream comes in frames
   UsersLog users_;
+  FlushFinder flush_finder_;
   UploadStatus uploads_;
-  int64_t held_ms_ = 0;  // as last logged
+  // These are times of the source.
+  std::optional<int64_t> heartbeat_ms_;  // the last one of this connection
+  int64_t appended_ms_ = 0;
+  int64_t reported_ms_ = 0;
+  int64_t reported_since_ms_ = 0;  // the same moment, by the monotonic clock
+  int64_t held_ms_ = 0;            // as last logged
   Status disk_ = ok();
   std::string problem_;
   uint64_t unpruned_bytes_ = 0;
@@ -420,6 +512,12 @@ class BackupFollower {
   uint64_t acknowledge_at_us_ = 0;
   uint64_t prune_at_us_ = 0;
   uint64_t retry_base_at_us_ = 0;
+  uint64_t poll_at_us_ = 0;
+  uint64_t newest_base_us_ = env_.edge.monotonic_us();
+  bool is_quoris_ = false;
+  bool is_skewed_ = false;
+  bool has_seen_stop_ = false;
+  bool lacks_settings_ = false;
   bool has_streamed_ = false;
   bool is_copying_ = false;
 };

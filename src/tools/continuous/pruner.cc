@@ -11,28 +11,69 @@
 
 namespace quoris::tools::continuous {
 
-Status Pruner::prune(int64_t now_ms, const InUse& in_use) {
+Status Pruner::prune(const RetentionTime& time, const InUse& in_use) {
   for (const std::vector<Base>& bases = catalog_.bases;;) {
     Status done = catalog_.load();
     if (done) done = remove_unneeded(in_use);
     if (!done || bases.empty()) return done;
     newest_base_bytes_ = size_of(bases.back().name());
-    for (const Base& base : bases)
-      largest_base_bytes_ = std::max(largest_base_bytes_, size_of(base.name()));
-    size_t base = 0;
-    while (is_held(bases, base, options_.release_ms)) ++base;
-    if (base + 1 == bases.size()) return ok();
-    const std::string_view reason = reason_to_prune(base, now_ms, in_use);
-    if (reason.empty()) return ok();
-    trimmed_.erase(bases[base].name());
-    done = catalog_.disk.remove(catalog_.path_of(bases[base]));
-    if (done) done = catalog_.disk.sync_directory(catalog_.directory);
-    if (!done) return done;
-    log_(fmt::format("{}removing the files from {} to {}: {}",
-                     is_uploaded(base, in_use) ? "" : "WARNING: before their upload, ",
-                     restore::format_time(bases[base].time_ms),
-                     restore::format_time(bases[base + 1].time_ms), reason));
+    for (const std::vector<Base>* const list : {&catalog_.bases, &catalog_.dailies}) {
+      for (const Base& base : *list)
+        largest_base_bytes_ = std::max(largest_base_bytes_, size_of(base.name()));
+    }
+    const Result<bool> has_pruned =
+        prune_one({.options = options_, .marks = catalog_.marks, .time = time}, in_use);
+    if (!has_pruned || !*has_pruned) return has_pruned ? ok() : Status(has_pruned.error());
+    if (Status synced = catalog_.disk.sync_directory(catalog_.directory); !synced) return synced;
   }
+}
+
+Result<bool> Pruner::prune_one(const Retention& retention, const InUse& in_use) {
+  using restore::format_time;
+  const std::vector<Base>& bases = catalog_.bases;
+  const std::vector<Base>& dailies = catalog_.dailies;
+  const std::vector<Fate> fates = retention.fates(catalog_.kept_bases(), dailies);
+  const auto expired = static_cast<size_t>(
+      std::ranges::find_if(fates, [](Fate fate) { return fate >= Fate::daily; }) - fates.begin());
+  if (expired < bases.size() && is_uploaded(expired, in_use)) {
+    const Base& base = bases[expired];
+    if (fates[expired] == Fate::remove)
+      return remove(base, fmt::format("removing the base of {}: it is older than --retention",
+                                      format_time(base.time_ms)));
+    Base daily = base;
+    daily.is_daily = true;
+    const Status renamed = catalog_.disk.rename(catalog_.path_of(base), catalog_.path_of(daily));
+    if (!renamed) return renamed.error();
+    log_("keeping a daily state of " + format_time(base.time_ms) + ", without its journal");
+    return true;
+  }
+  if (!dailies.empty()) {
+    const std::string_view reason =
+        retention.expired_dailies(dailies) > 0 ? "it has expired" : lack_of_room(0, in_use);
+    if (!reason.empty()) {
+      return remove(dailies.front(), fmt::format("removing the daily state of {}: {}",
+                                                 format_time(dailies.front().time_ms), reason));
+    }
+  }
+  size_t base = 0;
+  while (fates[base] == Fate::hold) ++base;
+  if (base + 1 == bases.size() || lack_of_room(0, in_use).empty()) return false;
+  // After a flush or a loss at the source, a tiny base must not displace the only copy of the data.
+  const std::string_view reason = lack_of_room(bytes_of(base) + size_limit() / 4, in_use);
+  if (reason.empty()) return false;
+  return remove(
+      bases[base],
+      fmt::format("{}removing the files from {} to {}: {}",
+                  is_uploaded(base, in_use) ? "" : "WARNING: before their upload, ",
+                  format_time(bases[base].time_ms), format_time(bases[base + 1].time_ms), reason));
+}
+
+Result<bool> Pruner::remove(const Base& base, const std::string& log_line) {
+  trimmed_.erase(base.name());
+  if (const Status removed = catalog_.disk.remove(catalog_.path_of(base)); !removed)
+    return removed.error();
+  log_(log_line);
+  return true;
 }
 
 uint64_t Pruner::size_limit() const {
@@ -73,27 +114,21 @@ bool Pruner::is_uploaded(size_t base, const InUse& in_use) const {
          QUORIS_PLANTED("remote: local files expire before their upload");
 }
 
-std::string_view Pruner::reason_to_prune(size_t base, int64_t now_ms, const InUse& in_use) const {
-  if (catalog_.bases[base + 1].time_ms + options_.retention_ms <= now_ms &&
-      is_uploaded(base, in_use))
-    return "they are older than --retention";
-  if (in_use.base.empty() && exceeds_size_limit(base)) return "the backup exceeds --max-size-mb";
+std::string_view Pruner::lack_of_room(uint64_t spared_bytes, const InUse& in_use) const {
+  uint64_t bytes = 0;
+  if (const auto names = catalog_.disk.list(catalog_.directory); names && in_use.base.empty()) {
+    for (const std::string& name : *names) bytes += size_of(name);
+  }
+  if (bytes > std::max(size_limit(), spared_bytes)) return "the backup exceeds --max-size-mb";
   const uint64_t for_next_base = in_use.base.empty() ? newest_base_bytes_ : 0;
   return has_free(for_next_base + kFreeBytesMin) ? "" : "the disk is almost full";
 }
 
-bool Pruner::exceeds_size_limit(size_t base) const {
-  uint64_t bytes = 0;
-  if (const auto names = catalog_.disk.list(catalog_.directory)) {
-    for (const std::string& name : *names) bytes += size_of(name);
-  }
-  if (bytes <= size_limit()) return false;
-  // After a flush or a loss at the source, a tiny base must not displace the only copy of the data.
+uint64_t Pruner::bytes_of(size_t base) const {
   const persistence::JournalFiles journal = opened_journal(base);
-  uint64_t oldest_bytes = size_of(catalog_.bases[base].name()) + journal.disk_bytes();
-  if (catalog_.is_continued(base))
-    oldest_bytes -= journal.disk_bytes_from(catalog_.bases[base + 1].offset);
-  return bytes > oldest_bytes + size_limit() / 4;
+  const uint64_t bytes = size_of(catalog_.bases[base].name()) + journal.disk_bytes();
+  if (!catalog_.is_continued(base)) return bytes;
+  return bytes - journal.disk_bytes_from(catalog_.bases[base + 1].offset);
 }
 
 persistence::JournalFiles Pruner::opened_journal(size_t base) const {

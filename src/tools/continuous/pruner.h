@@ -1,5 +1,5 @@
-// Pruner: removes the oldest bases of a continuous backup, and their journals. The newest base and
-// the held ones (catalog.h) always stay. Age alone removes none that a remote still lacks.
+// Pruner: applies the retention and the size limit to the directory of a continuous backup. The
+// newest base and the held ones always stay. Age alone removes none that a remote still lacks.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "tools/backup/backup.h"
-#include "tools/continuous/catalog.h"
+#include "tools/continuous/retention.h"
 
 namespace quoris::tools::continuous {
 
@@ -29,7 +29,7 @@ class Pruner {
   };
 
   // Also reloads the catalog, and removes its leftovers.
-  [[nodiscard]] Status prune(int64_t now_ms, const InUse& in_use);
+  [[nodiscard]] Status prune(const RetentionTime& time, const InUse& in_use);
 
   [[nodiscard]] uint64_t size_limit() const;
 
@@ -39,10 +39,13 @@ class Pruner {
 
  private:
   [[nodiscard]] Status remove_unneeded(const InUse& in_use);
-  // Returns an empty string if the base stays. It is the oldest of its history, and not the newest.
-  [[nodiscard]] std::string_view reason_to_prune(size_t base, int64_t now_ms,
-                                                 const InUse& in_use) const;
-  [[nodiscard]] bool exceeds_size_limit(size_t base) const;
+  // Removes or renames one file. Returns false if all stay.
+  [[nodiscard]] Result<bool> prune_one(const Retention& retention, const InUse& in_use);
+  [[nodiscard]] Result<bool> remove(const Base& base, const std::string& log_line);
+  // Returns an empty string if there is room. `spared_bytes` may stay even beyond the size limit.
+  [[nodiscard]] std::string_view lack_of_room(uint64_t spared_bytes, const InUse& in_use) const;
+  // Returns the size of a base and its journal. It is the oldest of its history.
+  [[nodiscard]] uint64_t bytes_of(size_t base) const;
   [[nodiscard]] bool is_uploaded(size_t base, const InUse& in_use) const;
   [[nodiscard]] persistence::JournalFiles opened_journal(size_t base) const;
   [[nodiscard]] uint64_t size_of(const std::string& name) const;

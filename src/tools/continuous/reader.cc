@@ -68,7 +68,8 @@ Result<Archive> Reader::open_base(size_t base) const {
     if (remote != nullptr && archive.error().code == Errc::corrupt) remote->note_damaged(base);
     return Error{archive.error().code,
                  fmt::format("{}: {}{}", path, archive.error().message,
-                             base > 0 && catalog.is_continued(base - 1) && remote == nullptr
+                             base > 0 && catalog.is_continued(base - 1) && remote == nullptr &&
+                                     !catalog.bases[base].is_daily
                                  ? ". Move this file away to replay from the base before it"
                                  : "")};
   }

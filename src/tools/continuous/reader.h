@@ -47,6 +47,7 @@ struct Reader {
   std::function<Result<FileBytes>(const std::string& path)> map;
   LineSink print;
   RemoteFiles* remote = nullptr;  // if set, it replaces the directory, and the catalog is given
+  int64_t upload_delay_ms = 0;    // by which the remote of a running backup may be behind
 
   // Fails unless there is a base.
   [[nodiscard]] Status open();

@@ -149,6 +149,16 @@ class PointChooser {
     return found.status ? accept(found.last) : incomplete(found, found.status.error().message);
   }
 
+  [[nodiscard]] Result<RecoveryPoint> daily() const {
+    const Base& base = bases_.front();
+    reader_.print("the moment is that of the daily state of " + format_time(base.time_ms));
+    if (options_.until && until_ms_ > base.time_ms) {
+      reader_.print(fmt::format("WARNING: that is {} s earlier than --until, whose journal is gone",
+                                (until_ms_ - base.time_ms) / kMsPerSecond));
+    }
+    return RecoveryPoint{0, base.offset, base.time_ms};
+  }
+
   [[nodiscard]] Result<RecoveryPoint> at_time() const {
     for (size_t base = bases_.size(); base-- > 0;) {
       Findings found = survey(base);
@@ -205,7 +215,7 @@ class PointChooser {
     return JournalSurvey(until_ms_, options_.filler.selection, database).run(reader_, base);
   }
 
-  // The backup's own clock dates a base, so the marks before it are preferred.
+  // A base's time is only an estimate, so the marks before it are preferred.
   [[nodiscard]] bool is_base_in_time(const Findings& found) const {
     const size_t base = found.last.base;
     if (bases_[base].time_ms > until_ms_) return false;
@@ -227,7 +237,8 @@ class PointChooser {
   // The flush to undo may have run after the backup stopped.
   [[nodiscard]] Status check_is_current(int64_t end_ms, int64_t now_ms,
                                         const JournalFlush& flush) const {
-    if (options_.is_partial || std::min(now_ms, until_ms_) - end_ms <= kMsPerMinute) return ok();
+    const int64_t delay_ms = std::max(kMsPerMinute, reader_.upload_delay_ms);
+    if (options_.is_partial || std::min(now_ms, until_ms_) - end_ms <= delay_ms) return ok();
     return Error{Errc::not_found,
                  fmt::format("the backup is not current, so a flush after {} may be missing. "
                              "Restore its end without --before-flush, or undo the last flush that "
@@ -273,8 +284,10 @@ class PointChooser {
   }
 
   [[nodiscard]] Error too_early(const std::string& what) const {
-    return {Errc::not_found, fmt::format("{}. The earliest restorable time is {}", what,
-                                         format_time(bases_.front().time_ms))};
+    int64_t first_ms = bases_.front().time_ms;
+    for (const Base& daily : reader_.catalog.dailies) first_ms = std::min(first_ms, daily.time_ms);
+    return {Errc::not_found,
+            fmt::format("{}. The earliest restorable time is {}", what, format_time(first_ms))};
   }
 
   const Reader& reader_;
@@ -296,6 +309,7 @@ Result<RecoveryPoint> choose_point(const Reader& reader, const restore::Options&
   const PointChooser chooser(
       reader, options,
       options.until ? restore::parse_time(*options.until, now_ms).value_or(0) : INT64_MAX);
+  if (reader.catalog.bases.front().is_daily) return chooser.daily();
   if (options.is_before_flush) return chooser.before_flush(now_ms);
   return options.until ? chooser.at_time() : chooser.newest();
 }

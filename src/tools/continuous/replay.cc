@@ -46,33 +46,76 @@ Status replay_journal(const Reader& reader, const RecoveryPoint& point, importin
 }
 
 // A change at the point's offset came after its mark, but before the next command.
-Result<Manifest> users_at(const Reader& reader, const RecoveryPoint& point,
-                          const restore::Options& options, const Archive& base) {
+Result<Manifest> metadata_at(const Reader& reader, const RecoveryPoint& point,
+                             const restore::Options& options, const Archive& base) {
   UsersLog log;
-  if (const Status read = options.restores_users ? reader.load_users(point.base, log) : ok();
-      !read) {
+  const bool needs_log = options.restores_users || options.restores_settings;
+  if (const Status read = needs_log ? reader.load_users(point.base, log) : ok(); !read) {
     if (!options.is_partial) return read.error();
-    reader.print("THE USERS ARE THOSE OF THE BASE: " + read.error().message);
+    reader.print("USERS AND SETTINGS ARE THOSE OF THE BASE: " + read.error().message);
   }
   uint64_t end = UINT64_MAX;
   if (options.until) end = point.offset;
   if (options.is_before_flush) end = point.offset + 1;
-  Manifest manifest{.users = log.users_before(reader.catalog.bases[point.base].history, end)
-                                 .value_or(base.manifest().users)};
+  const Base& id = reader.catalog.bases[point.base];
+  if (id.is_daily) end = 0;
+  Manifest manifest{
+      .users = log.users_before(id.history, end).value_or(base.manifest().users),
+      .settings = log.settings_before(id.history, end).value_or(base.manifest().settings)};
   manifest.deleted_users = log.deleted_users(manifest.users, base.manifest().deleted_users);
   return manifest;
+}
+
+// Leaves only the last daily state up to that time in the catalog, unless a base gets closer.
+void select_daily(Catalog& catalog, int64_t until_ms) {
+  const Base* closest = nullptr;
+  for (const std::vector<Base>* const list : {&catalog.dailies, &catalog.bases}) {
+    for (const Base& base : *list) {
+      if (base.time_ms <= until_ms && (closest == nullptr || base.time_ms >= closest->time_ms))
+        closest = &base;
+    }
+  }
+  if (closest != nullptr && closest->is_daily) catalog.bases = {*closest};
+}
+
+Status check_bases(const Reader& reader) {
+  const std::vector<Base>& bases = reader.catalog.bases;
+  for (size_t first = 0, base = 0; base < bases.size(); ++base) {
+    UsersLog users;
+    if (Status read = reader.load_users(base, users); !read) return read;
+    const Result<Archive> archive = reader.open_base(base);
+    if (!archive) return archive.error();
+    reader.print(fmt::format("{} of {}: {}", bases[base].is_daily ? "daily state" : "base",
+                             restore::format_time(bases[base].time_ms),
+                             describe_contents(archive->manifest())));
+    if (Status valid = archive->validate_values(); !valid) return valid;
+    if (bases[base].is_daily) continue;
+    const Result<RecoveryPoint> last = last_point(reader, base);
+    if (!last) return last.error();
+    if (reader.catalog.is_continued(base)) continue;
+    reader.print(fmt::format("restorable from {} to {}", restore::format_time(bases[first].time_ms),
+                             restore::format_time(last->time_ms)));
+    first = base + 1;
+  }
+  return ok();
 }
 
 }  // namespace
 
 Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rng, Clock& clock) {
   if (const Status opened = reader.open(); !opened) return opened.error();
-  const Result<RecoveryPoint> point = choose_point(reader, options, clock.wall_us() / kUsPerMs);
+  const int64_t now_ms = clock.wall_us() / kUsPerMs;
+  if (options.until && !options.is_before_flush)
+    select_daily(reader.catalog, restore::parse_time(*options.until, now_ms).value_or(0));
+  // The journal may grow meanwhile, and then no backup has this state as its newest.
+  const std::string newest_state =
+      reader.remote == nullptr && !options.has_moment() ? reader.catalog.newest_state() : "";
+  const Result<RecoveryPoint> point = choose_point(reader, options, now_ms);
   if (!point) return point.error();
   const Result<Archive> archive = reader.open_base(point->base);
   if (!archive) return archive.error();
-  const Result<Manifest> users = users_at(reader, *point, options, *archive);
-  if (!users) return users.error();
+  Result<Manifest> metadata = metadata_at(reader, *point, options, *archive);
+  if (!metadata) return metadata.error();
   // Shared, because a KeySource must be copyable.
   const std::shared_ptr<store::Store> store = importing::make_store(rng);
   importing::Libraries libraries;
@@ -88,14 +131,8 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
       return Error{Errc::unsupported, what + "\n`restore --partial` restores the rest"};
     reader.print("THE RESTORE MAY LACK WRITES: " + what);
   }
-  if (options.restores_settings) {
-    reader.print("the settings are those of the base of " +
-                 restore::format_time(reader.catalog.bases[point->base].time_ms) +
-                 ": repeat any later CONFIG SET");
-  }
-  Manifest manifest{.users = users->users,
-                    .deleted_users = users->deleted_users,
-                    .settings = archive->manifest().settings};
+  Manifest manifest = std::move(metadata).value();
+  manifest.newest_state = newest_state;
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
   manifest.catalog = store::stored_catalog(*store, false).bytes;
   for (const DbIndex db : store->created()) {
@@ -110,23 +147,10 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
 
 Status check(Reader& reader) {
   if (Status opened = reader.open(); !opened) return opened;
-  const std::vector<Base>& bases = reader.catalog.bases;
-  for (size_t first = 0, base = 0; base < bases.size(); ++base) {
-    UsersLog users;
-    if (Status read = reader.load_users(base, users); !read) return read;
-    const Result<Archive> archive = reader.open_base(base);
-    if (!archive) return archive.error();
-    reader.print(fmt::format("base of {}: {}", restore::format_time(bases[base].time_ms),
-                             describe_contents(archive->manifest())));
-    if (Status valid = archive->validate_values(); !valid) return valid;
-    const Result<RecoveryPoint> last = last_point(reader, base);
-    if (!last) return last.error();
-    if (reader.catalog.is_continued(base)) continue;
-    reader.print(fmt::format("restorable from {} to {}", restore::format_time(bases[first].time_ms),
-                             restore::format_time(last->time_ms)));
-    first = base + 1;
-  }
-  return ok();
+  Reader dailies = reader;
+  dailies.catalog.bases = reader.catalog.dailies;
+  const Status sound = check_bases(dailies);
+  return sound ? check_bases(reader) : sound;
 }
 
 }  // namespace quoris::tools::continuous

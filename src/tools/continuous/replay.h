@@ -9,7 +9,7 @@
 namespace quoris::tools::continuous {
 
 struct Replayed {
-  Manifest manifest;  // the settings are the base's
+  Manifest manifest;
   KeySource keys;
 };
 

@@ -14,6 +14,8 @@ namespace quoris::tools::continuous {
 namespace {
 
 constexpr std::string_view kUsersLogKind = "users-log";
+// It precedes the history of a setting, so release 0.7.0 finds no user in the entry.
+constexpr std::string_view kSettingFieldPrefix = "setting-";
 constexpr uint64_t kUsersLogBytesMax = uint64_t{1} << 32;
 
 std::string_view take_log_word(std::string_view& text) {
@@ -46,30 +48,62 @@ Status UsersLog::parse(std::string_view text) {
 
 Status UsersLog::take(const Result<persistence::Record>& record) {
   entries_.clear();
+  settings_.clear();
   if (!record) return record.error().code == Errc::not_found ? ok() : Status(record.error());
-  for (const auto& [history, value] : record->fields) {
+  for (const auto& [field, value] : record->fields) {
+    const bool is_setting = field.starts_with(kSettingFieldPrefix);
+    const std::string history = field.substr(is_setting ? kSettingFieldPrefix.size() : 0);
     std::string_view rest = value;
     Entry entry{.history = parse_uint64(history).value_or(0),
                 .offset = parse_uint64(take_log_word(rest)).value_or(0),
                 .name = std::string(take_log_word(rest))};
     entry.line = rest;
-    entries_.push_back(std::move(entry));
+    (is_setting ? settings_ : entries_).push_back(std::move(entry));
   }
   return ok();
 }
 
+UsersLog::LinesByName UsersLog::lines_before(const Entries& entries, uint64_t history,
+                                             uint64_t end) {
+  LinesByName lines;
+  for (const Entry& entry : entries) {
+    if (entry.history == history && entry.offset < end) lines[entry.name] = entry.line;
+  }
+  return lines;
+}
+
 std::optional<std::vector<std::string>> UsersLog::users_before(uint64_t history,
                                                                uint64_t end) const {
-  std::map<std::string_view, std::string_view> users;
-  for (const Entry& entry : entries_) {
-    if (entry.history == history && entry.offset < end) users[entry.name] = entry.line;
-  }
+  const LinesByName users = lines_before(entries_, history, end);
   if (users.empty()) return std::nullopt;
   std::vector<std::string> lines;
   for (const auto& [name, line] : users) {
     if (!line.empty()) lines.emplace_back(line);
   }
   return lines;
+}
+
+std::optional<std::vector<std::string>> UsersLog::settings_before(uint64_t history,
+                                                                  uint64_t end) const {
+  std::vector<std::string> settings;
+  for (const auto& [name, line] : lines_before(settings_, history, end)) {
+    const auto words = split_arguments(line);
+    if (words && words->size() == 1) settings.push_back(words->front());
+  }
+  return settings.empty() ? std::nullopt : std::optional(std::move(settings));
+}
+
+void UsersLog::add_changes(Entries& entries, uint64_t history, uint64_t offset,
+                           const LinesByName& lines) {
+  LinesByName before = lines_before(entries, history, UINT64_MAX);
+  for (const auto& [name, line] : lines) {
+    const auto known = before.extract(name);
+    if (known.empty() || known.mapped() != line)
+      entries.push_back({.history = history, .offset = offset, .name = name, .line = line});
+  }
+  for (const auto& [name, line] : before) {
+    if (!line.empty()) entries.push_back({.history = history, .offset = offset, .name = name});
+  }
 }
 
 std::vector<std::string> UsersLog::deleted_users(std::span<const std::string> lines,
@@ -91,16 +125,7 @@ std::vector<std::string> UsersLog::deleted_users(std::span<const std::string> li
 Status UsersLog::record(const Catalog& catalog, uint64_t history, uint64_t offset,
                         std::span<const std::string> lines, std::span<const std::string> deleted) {
   const size_t count = entries_.size();
-  auto before =
-      lines_by_name(users_before(history, UINT64_MAX).value_or(std::vector<std::string>()));
-  for (const auto& [name, line] : lines_by_name(lines)) {
-    const auto known = before.extract(name);
-    if (known.empty() || known.mapped() != line)
-      entries_.push_back({.history = history, .offset = offset, .name = name, .line = line});
-  }
-  for (const auto& [name, line] : before) {
-    entries_.push_back({.history = history, .offset = offset, .name = name});
-  }
+  add_changes(entries_, history, offset, lines_by_name(lines));
   std::set<std::string> logged;
   for (const Entry& entry : entries_) {
     if (entry.history == history) logged.insert(entry.name);
@@ -109,28 +134,52 @@ Status UsersLog::record(const Catalog& catalog, uint64_t history, uint64_t offse
     if (!logged.contains(name))
       entries_.push_back({.history = history, .offset = offset, .name = name});
   }
-  if (entries_.size() == count) return ok();
-  if (!catalog.bases.empty()) prune(catalog.bases.front());
+  return entries_.size() == count ? ok() : save(catalog);
+}
+
+Status UsersLog::record_settings(const Catalog& catalog, uint64_t history, uint64_t offset,
+                                 std::span<const std::string> settings) {
+  LinesByName lines;
+  for (const std::string& setting : settings)
+    lines.emplace(setting.substr(0, setting.find(' ')), quote_for_display(setting));
+  const size_t count = settings_.size();
+  add_changes(settings_, history, offset, lines);
+  return settings_.size() == count ? ok() : save(catalog);
+}
+
+Status UsersLog::save(const Catalog& catalog) {
   persistence::Record record;
-  for (const Entry& entry : entries_) {
-    record.add(std::to_string(entry.history),
-               fmt::format("{} {} {}", entry.offset, entry.name, entry.line));
+  for (Entries* const entries : {&entries_, &settings_}) {
+    if (!catalog.bases.empty()) {
+      // A restore of a daily state needs the later deletions.
+      Base oldest = catalog.bases.front();
+      for (const Base& daily : catalog.dailies) {
+        if (std::pair(daily.history, daily.offset) < std::pair(oldest.history, oldest.offset))
+          oldest = daily;
+      }
+      prune(*entries, oldest);
+    }
+    const std::string_view prefix = entries == &settings_ ? kSettingFieldPrefix : "";
+    for (const Entry& entry : *entries) {
+      record.add(fmt::format("{}{}", prefix, entry.history),
+                 fmt::format("{} {} {}", entry.offset, entry.name, entry.line));
+    }
   }
   return persistence::replace_record(catalog.disk, catalog.directory, kUsersLogName, kUsersLogKind,
                                      record);
 }
 
-// Drops the entries before the oldest base, except the last one of each user that still exists.
-void UsersLog::prune(const Base& oldest) {
+// Drops the entries before the oldest base, except the last one of each name that still exists.
+void UsersLog::prune(Entries& entries, const Base& oldest) {
   std::set<std::string> seen;
   std::vector<Entry> kept;
-  for (auto entry = entries_.rbegin(); entry != entries_.rend(); ++entry) {
+  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
     if (entry->history < oldest.history) continue;
     const bool is_old = entry->history == oldest.history && entry->offset < oldest.offset;
     if (is_old && (!seen.insert(entry->name).second || entry->line.empty())) continue;
     kept.push_back(std::move(*entry));
   }
-  entries_.assign(kept.rbegin(), kept.rend());
+  entries.assign(kept.rbegin(), kept.rend());
 }
 
 }  // namespace quoris::tools::continuous

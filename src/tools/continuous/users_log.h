@@ -1,9 +1,10 @@
-// UsersLog: quoris.users-log, the changes of the source's users beside a backup's journal.
+// UsersLog: quoris.users-log, the changes of the source's users and settings beside a journal.
 //
-// Each history's entries begin with all users. The file is replaced as a whole.
+// Each history's entries begin with all of them. The file is replaced as a whole.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,6 +41,12 @@ class UsersLog {
                               std::span<const std::string> lines,
                               std::span<const std::string> deleted = {});
 
+  // The same for the settings, in the form of Manifest.
+  [[nodiscard]] std::optional<std::vector<std::string>> settings_before(uint64_t history,
+                                                                        uint64_t end) const;
+  [[nodiscard]] Status record_settings(const Catalog& catalog, uint64_t history, uint64_t offset,
+                                       std::span<const std::string> settings);
+
  private:
   struct Entry {
     uint64_t history = 0;
@@ -48,10 +55,19 @@ class UsersLog {
     std::string line{};  // empty: the user was deleted
   };
 
-  [[nodiscard]] Status take(const Result<persistence::Record>& record);
-  void prune(const Base& oldest);
+  using Entries = std::vector<Entry>;  // the oldest first
+  using LinesByName = std::map<std::string, std::string>;
 
-  std::vector<Entry> entries_;  // the oldest first
+  [[nodiscard]] static LinesByName lines_before(const Entries& entries, uint64_t history,
+                                                uint64_t end);
+  static void add_changes(Entries& entries, uint64_t history, uint64_t offset,
+                          const LinesByName& lines);
+  static void prune(Entries& entries, const Base& oldest);
+  [[nodiscard]] Status take(const Result<persistence::Record>& record);
+  [[nodiscard]] Status save(const Catalog& catalog);
+
+  Entries entries_;
+  Entries settings_;  // their lines are quoted
 };
 
 }  // namespace quoris::tools::continuous

@@ -160,13 +160,16 @@ Result<std::string> ChainFiles::users_log(size_t base) {
   const Run& run = chain_.bases[base].users;
   if (run.count == 0) return std::string();
   const std::string name = run.piece(0);
+  if (users_logs_.contains(name)) return users_logs_[name];
   std::string frame;
   const Status downloaded = download_pieces(env_.store, {&name, 1}, [&](std::string_view bytes) {
     frame = bytes;
     return ok();
   });
   if (!downloaded) return downloaded.error();
-  return decompress(name, frame);
+  Result<std::string> text = decompress(name, frame);
+  if (text) users_logs_[name] = *text;
+  return text;
 }
 
 }  // namespace quoris::tools::remote

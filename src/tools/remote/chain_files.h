@@ -67,7 +67,8 @@ class ChainFiles final : public continuous::RemoteFiles {
   uint64_t downloaded_pieces_ = 0;
   Status damage_ = ok();  // of the piece after the last block
   std::vector<TemporaryFile> journal_files_;
-  std::map<uint64_t, JournalBlock> blocks_;  // by their end
+  std::map<std::string, std::string> users_logs_;  // by the piece's name
+  std::map<uint64_t, JournalBlock> blocks_;        // by their end
 };
 
 }  // namespace quoris::tools::remote

@@ -9,15 +9,13 @@
 #include "base/units.h"
 #include "persistence/paths.h"
 #include "persistence/record_file.h"
-#include "tools/restore/moment.h"
+#include "tools/remote/order.h"
 
 namespace quoris::tools::remote {
 
 namespace {
 
 constexpr std::string_view kClaimKind = "remote";
-// A writer that has missed this many indexes counts as stopped.
-constexpr int64_t kMissedIndexes = 3;
 
 }  // namespace
 
@@ -33,132 +31,174 @@ Claim::Claim(const UploadEnvironment& environment, const BackupOptions& options)
   if (writer == nullptr || !record->get("attempted", attempted)) return;
   static_cast<void>(record->get("uploaded", current));
   writer_ = *writer;
-  attempted_ms_ = static_cast<int64_t>(attempted);
+  attempted_ = static_cast<int64_t>(attempted);
   current_ms_ = static_cast<int64_t>(current);
 }
 
 Status Claim::save() const {
   persistence::Record record;
   record.add("writer", writer_);
-  record.add("attempted", static_cast<uint64_t>(attempted_ms_));
+  record.add("attempted", static_cast<uint64_t>(attempted_));
   if (has_uploaded_) record.add("uploaded", static_cast<uint64_t>(current_ms_));
   return persistence::replace_record(env_.disk, options_.directory, continuous::kRemoteFileName,
                                      kClaimKind, record);
 }
 
-Result<bool> Claim::renew(Index& own) {
-  if (!is_encryption_checked_ && !options_.is_unencrypted) {
-    if (const Status encrypted = require_encryption(env_.store); !encrypted)
-      return encrypted.error();
-    is_encryption_checked_ = true;
+Result<Listing> Claim::renew(Index& own) {
+  if (!setup_) {
+    Result<StoreSetup> setup = check_setup(env_.store, options_.is_unencrypted, env_.log);
+    if (!setup) return setup.error();
+    setup_ = std::move(setup).value();
   }
-  const Result<std::vector<std::string>> names = list_indexes(env_.store);
-  if (!names) return names.error();
-  std::vector<std::string> other_indexes;
-  own_indexes_.clear();
-  for (const std::string& name : *names)
-    (writer_of(name) == writer_ ? own_indexes_ : other_indexes).push_back(name);
-  const bool is_stale = own_indexes_.empty() || own_indexes_.back() != published_;
-  if (is_stale || other_indexes != other_indexes_) {
-    Result<std::vector<Index>> indexes = read_indexes(env_.store, [](std::string_view /*why*/) {});
-    if (!indexes) return indexes.error();
-    if (const Status started = check_started(!indexes->empty()); !started) return started.error();
-    if (is_stale) adopt(*indexes, own);
-    std::erase_if(*indexes,
-                  [this](const Index& it) { return it.writer == writer_ || it.is_single(); });
-    others_ = std::move(indexes).value();
-    other_indexes_ = std::move(other_indexes);
+  Result<Listing> files = env_.store.list("");
+  if (!files) return files;
+  std::vector<std::string> names = newest_index_names(*files);
+  const bool has_index = !names.empty();
+  const auto is_own = [this](const std::string& name) { return writer_of(name) == writer_; };
+  // A later index comes from a copy of this directory, or from before its own rollback.
+  const auto is_later = [&](const std::string& name) {
+    return is_own(name) && number_of(name) > attempted_;
+  };
+  const bool must_adopt = own.writer.empty() || std::ranges::any_of(names, is_later);
+  if (!must_adopt) std::erase_if(names, is_own);
+  Result<Indexes> indexes = Indexes();
+  const bool must_read = must_adopt || names != other_indexes_;
+  if (must_read) indexes = read_indexes(env_.store, *files, [](std::string_view /*why*/) {});
+  if (!indexes) return indexes.error();
+  is_key_known_ = is_key_known_ || !indexes->empty();
+  if (const Status started = check_started(*files, has_index); !started) return started.error();
+  if (must_adopt) {
+    warn_of_archived(*indexes, env_.log);
+    adopt(indexes->readable, own);
+    std::erase_if(names, is_own);
   }
-  const Status alone = check_others();
-  if (alone) return is_stale;
-  if (is_stale) published_.clear();  // the caller has not heard of the replacement
-  return alone.error();
+  if (must_read) {
+    others_ = std::move(indexes->readable);
+    std::erase_if(others_, [this](const Index& it) { return it.writer == writer_; });
+    other_indexes_ = std::move(names);
+  }
+  if (const Status alone = check_others(); !alone) return alone.error();
+  return files;
 }
 
-Status Claim::check_started(bool has_index) const {
-  if (has_index || (options_.starts_remote && !has_uploaded_)) return ok();
-  if (!has_uploaded_) return empty_remote(env_.store, ". To start a new remote, add --init");
-  return empty_remote(
-      env_.store,
-      fmt::format(". This directory has uploaded before, so --init needs the removal of {}",
-                  persistence::join(options_.directory, continuous::kRemoteFileName)));
+Status Claim::check_started(const Listing& files, bool has_index) {
+  // If the store has lost only the indexes, the names of the pieces still prove the key.
+  const auto is_own = [this](const ListedFile& file) { return writer_of(file.name) == writer_; };
+  if (has_index ? is_key_known_ : has_uploaded_ && std::ranges::any_of(files, is_own)) return ok();
+  if (has_uploaded_) {
+    return empty_remote(
+        env_.store,
+        fmt::format(". This directory has uploaded before, so --init needs the removal of {}",
+                    persistence::join(options_.directory, continuous::kRemoteFileName)));
+  }
+  if (is_key_known_ && options_.starts_remote) return ok();
+  Status started =
+      check_new_remote(env_.store, setup_.value_or(StoreSetup()), options_.starts_remote);
+  is_key_known_ = started.has_value();
+  return started;
 }
 
 void Claim::adopt(std::vector<Index>& indexes, Index& own) {
   const auto found = std::ranges::find(indexes, writer_, &Index::writer);
-  // A later index comes from a copy of this directory, or from before its own rollback.
-  if (found != indexes.end() && (found->time_ms <= attempted_ms_ ||
+  previous_ = published_ = {};
+  published_ns_.reset();
+  if (found != indexes.end() && (found->number <= attempted_ ||
                                  QUORIS_PLANTED("remote: a copied directory keeps its prefix"))) {
-    own = *found;
-    published_ = own.name();
+    own = published_ = *found;
+    attempted_ = std::max(attempted_, own.number);
     has_uploaded_ = true;
-    current_ms_ = own.end_ms().value_or(0);
-    return;
+  } else {
+    if (writer_.empty() || has_uploaded_ || found != indexes.end())
+      writer_ = new_writer(kContinuousWriter, env_.clock.wall_us() / kUsPerMs, env_.rng);
+    own = {.writer = writer_};
   }
-  if (writer_.empty() || has_uploaded_ || found != indexes.end()) {
-    writer_ = new_writer(kContinuousWriter, env_.clock.wall_us() / kUsPerMs, env_.rng);
-    own_indexes_.clear();
-  }
-  own = {.writer = writer_};
-  published_.clear();
-  published_ns_ = 0;
+  current_ms_ = own.end_ms().value_or(0);
 }
 
+int64_t Claim::silent_ms() const {
+  if (!published_ns_) return INT32_MAX;
+  return static_cast<int64_t>(env_.clock.monotonic_ns() - *published_ns_) / kNsPerMs;
+}
+
+// No wall clock shortens the wait, because a wrong one would take a running writer for stopped.
 Status Claim::check_others() {
   const uint64_t now_ns = env_.clock.monotonic_ns();
-  const auto is_recent = [now_ns](uint64_t since_ns, int64_t interval_ms) {
-    return now_ns - since_ns < static_cast<uint64_t>(kMissedIndexes * interval_ms * kNsPerMs);
-  };
-  const bool is_live = published_ns_ != 0 && is_recent(published_ns_, options_.upload_interval_ms);
   Status alone = ok();
   for (const Index& other : others_) {
-    const Sighting now{.index_ms = other.time_ms, .since_ns = now_ns};
+    if (other.is_single() || has_seen(published_, other.writer, other.number)) continue;
+    const Sighting now{.number = other.number, .since_ns = now_ns};
     Sighting& seen = sightings_.try_emplace(other.writer, now).first->second;
-    const bool has_advanced = seen.index_ms < other.time_ms;
+    const bool has_advanced = seen.number < other.number;
     if (has_advanced) seen = now;
     // If two have begun at once, the older one goes on.
-    if (is_live && writer_ < other.writer) continue;
+    if (!is_overdue() && writer_ < other.writer) continue;
     const std::string what =
-        fmt::format("another backup, {}, has written to {} at {}", other.writer, env_.store.name(),
-                    restore::format_time(other.time_ms));
+        fmt::format("another backup, {}, has written to {}", other.writer, env_.store.name());
     if (has_advanced && !QUORIS_PLANTED("remote: two writers go on"))
-      return Error{Errc::already_exists, what + ". Stop it, or name another remote"};
-    // The wall clock only saves the wait. If it is wrong, the next index still shows the writer.
-    const int64_t age_ms = env_.clock.wall_us() / kUsPerMs - other.time_ms;
-    if (age_ms < kMissedIndexes * other.interval_ms && is_recent(seen.since_ns, other.interval_ms))
-      alone = Error{Errc::limit_exceeded, what + "; waiting to see whether it has stopped"};
+      return Error{Errc::already_exists, what + " just now. Stop it, or name another remote"};
+    if (static_cast<int64_t>(now_ns - seen.since_ns) / kNsPerMs >= other.silence_ms) continue;
+    alone = Error{Errc::limit_exceeded, fmt::format("{}; waiting {} s to see that it has stopped",
+                                                    what, other.silence_ms / kMsPerSecond)};
   }
   return alone;
 }
 
-Status Claim::check_source(const Index& own) const {
-  const auto last = std::ranges::max_element(others_, {}, &Index::time_ms);
-  if (!published_.empty() || last == others_.end() || last->source.empty() || own.source.empty())
+Status Claim::check_source(Index& own) const {
+  IndexList all;
+  for (const Index& other : others_) {
+    if (other.end_ms()) all.push_back(&other);
+  }
+  if (published_.end_ms()) all.push_back(&published_);
+  IndexList streams = all;
+  std::erase_if(streams, [](const Index* index) { return index->is_single(); });
+  const IndexList heads = heads_of(streams);
+  if (heads.empty() || std::ranges::contains(heads, &published_)) return ok();
+  const Index& head = *heads.front();
+  const int64_t now_ms = env_.clock.wall_us() / kUsPerMs;
+  const Index* const newest = newest_of(all, now_ms);
+  const std::string restored_from = env_.restored_from();
+  if (newest != nullptr && own.predecessor != head.writer && !restored_from.empty() &&
+      (newest->state_name() == restored_from ||
+       QUORIS_PLANTED("remote: a restore of any state takes the remote over"))) {
+    own.predecessor = head.writer;
+    own.continued_ms = std::max(now_ms, head.end_ms().value_or(0));
+    env_.log(fmt::format("continuing {}, from whose newest state the source was restored",
+                         env_.store.name()));
     return ok();
-  const auto is_accepted = [&](const std::string& id) {
-    return id == options_.new_source || std::ranges::count(last->source, id) > 0;
-  };
-  if (std::ranges::any_of(own.source, is_accepted)) return ok();
+  }
+  const bool continues = own.predecessor == head.writer &&
+                         (has_seen(published_, head.writer, head.state_number) ||
+                          (newest != nullptr && newest->state_name() == restored_from));
+  const auto is_same = [&own](const Index* index) { return has_same_source(*index, own); };
+  if (continues || std::ranges::all_of(heads, is_same) ||
+      std::ranges::contains(own.source, options_.new_source)) {
+    return ok();
+  }
   return Error{Errc::unsupported,
-               fmt::format("{} holds the backup of another cluster. Restore what you need, and "
-                           "then restart the backup with --new-source {}",
+               fmt::format("{} holds the backup of another cluster. Restore its newest state with "
+                           "--users --settings into the empty source, or restart the backup with "
+                           "--new-source {}",
                            env_.store.name(), own.source.front())};
 }
 
 Status Claim::publish(Index& own) {
-  attempted_ms_ = std::max(attempted_ms_ + 1, env_.clock.wall_us() / kUsPerMs);
-  own.time_ms = attempted_ms_;
-  own.interval_ms = options_.upload_interval_ms;
+  const int64_t base_ms = own.chains.empty() ? 0 : own.chains.back().bases.back().id.time_ms;
+  own.number = attempted_ = std::max({attempted_ + 1, base_ms, own.end_ms().value_or(0)});
+  // An unchanged state is not newer than what others have written since.
+  if (published_.writer.empty() || own.state_name() != published_.state_name()) {
+    own.state_number = own.number;
+    own.seen = other_indexes_;
+  }
+  own.is_layout_1 = false;
   Status done = save();
   if (done) done = write_index(env_.store, own);
   if (!done) return done;
-  published_ = own.name();
+  previous_ = std::exchange(published_, own);
   published_ns_ = env_.clock.monotonic_ns();
   current_ms_ = own.end_ms().value_or(0);
-  if (!has_uploaded_ && other_indexes_.empty()) {
-    env_.log("--init has started a new remote. If " + env_.store.name() +
-             " should have had backups, this is not their key");
-  }
+  is_key_known_ = true;
+  if (!has_uploaded_ && other_indexes_.empty())
+    env_.log("--init has started the new remote " + env_.store.name());
   return std::exchange(has_uploaded_, true) ? ok() : save();
 }
 

@@ -16,6 +16,6 @@ using StateVisitor = std::function<Status(const Manifest& manifest, const KeySou
                                  Rng& rng, Clock& clock, const StateVisitor& visit);
 
 // Reads every piece that a restore may need, and prints the restorable times.
-[[nodiscard]] Status check(const DownloadEnvironment& environment);
+[[nodiscard]] Status check(const DownloadEnvironment& environment, Clock& clock);
 
 }  // namespace quoris::tools::remote

@@ -15,43 +15,75 @@ namespace quoris::tools::remote {
 
 namespace {
 
-constexpr std::string_view kIndexFolder = "index/";
+struct IndexOfLayout1 {
+  int64_t interval_ms = 0;
+  std::vector<std::string> source = {};
+  std::vector<Chain> chains = {};
+
+  static constexpr FieldList<&IndexOfLayout1::interval_ms, &IndexOfLayout1::source,
+                             &IndexOfLayout1::chains>
+      kFields{};
+};
 
 Result<Index> open_index(const std::string& name, const Result<std::string_view>& file) {
   const Result<std::string_view> payload = open_piece(name, file);
   if (!payload) return payload.error();
   const Result<std::string> bytes = decompress(name, *payload);
   if (!bytes) return bytes.error();
+  const int64_t number = number_of(name).value_or(0);
   std::optional<Index> index = decode_fields<Index>(*bytes);
+  if (std::optional<IndexOfLayout1> old = decode_fields<IndexOfLayout1>(*bytes)) {
+    index = Index{.silence_ms = 3 * old->interval_ms,
+                  .source = std::move(old->source),
+                  .chains = std::move(old->chains),
+                  .state_number = number,
+                  .is_layout_1 = true};
+  }
   if (!index) return damaged_piece(name);
   index->writer = writer_of(name);
-  index->time_ms = parse_int64(name.substr(name.rfind('.') + 1)).value_or(0);
+  index->number = number;
   return std::move(*index);
 }
 
+// Each writer's newest index comes last.
+std::map<std::string, Listing> indexes_by_writer(const Listing& files) {
+  std::map<std::string, Listing> indexes;
+  for (const ListedFile& file : files) {
+    if (number_of(file.name)) indexes[std::string(writer_of(file.name))].push_back(file);
+  }
+  for (auto& [writer, own] : indexes)
+    std::ranges::sort(own, {}, [](const ListedFile& file) { return number_of(file.name); });
+  return indexes;
+}
+
 // Errors: not_found if a writer has removed an index since the listing.
-Result<std::vector<Index>> read_listed(ObjectStore& store, const std::vector<std::string>& names,
-                                       bool may_list_again, const LineSink& skip) {
-  std::map<std::string, std::vector<std::string>> untried;  // by writer
-  for (const std::string& name : names) untried[std::string(writer_of(name))].push_back(name);
-  std::vector<Index> indexes;
+Result<Indexes> read_listed(ObjectStore& store, const Listing& files, bool may_list_again,
+                            const LineSink& skip) {
+  std::map<std::string, Listing> untried = indexes_by_writer(files);
+  Indexes indexes;
   const auto visit = [&](const std::string& name, const Result<std::string_view>& file) -> Status {
     if (!file && file.error().code == Errc::not_found && may_list_again) return file.error();
+    const auto writer = untried.find(std::string(writer_of(name)));
+    if (!file && file.error().code == Errc::unsupported) {
+      writer->second.back().is_archived = true;
+      return ok();
+    }
     Result<Index> index = open_index(name, file);
     if (!index && index.error().code != Errc::corrupt) return index.error();
-    const auto writer = untried.find(std::string(writer_of(name)));
     writer->second.pop_back();
     if (index || writer->second.empty()) untried.erase(writer);
-    index ? indexes.push_back(std::move(index).value()) : skip(index.error().message);
+    index ? indexes.readable.push_back(std::move(index).value()) : skip(index.error().message);
     return ok();
   };
-  while (!untried.empty()) {
+  for (;;) {
     std::vector<std::string> newest;
-    newest.reserve(untried.size());
-    for (const auto& [writer, own] : untried) newest.push_back(own.back());
+    for (const auto& [writer, own] : untried)
+      (own.back().is_archived ? indexes.archived : newest).push_back(own.back().name);
+    std::erase_if(untried, [](const auto& writer) { return writer.second.back().is_archived; });
+    if (newest.empty()) break;
     if (const Status read = store.get(newest, visit); !read) return read.error();
   }
-  std::ranges::sort(indexes, {}, &Index::writer);
+  std::ranges::sort(indexes.readable, {}, &Index::writer);
   return indexes;
 }
 
@@ -74,21 +106,34 @@ bool Chain::is_restorable(const StoredBase& base) const {
   return base.uploaded() == base.size && base.id.offset <= end;
 }
 
-std::optional<int64_t> Chain::end_ms() const {
-  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
-    if (is_restorable(*base))
-      return std::max(base->id.time_ms, journal.empty() ? 0 : journal.back().end_ms);
-  }
-  return std::nullopt;
+const StoredBase* Chain::newest_base() const {
+  const auto base = std::find_if(bases.rbegin(), bases.rend(),
+                                 [this](const StoredBase& it) { return is_restorable(it); });
+  return base == bases.rend() ? nullptr : &*base;
 }
 
-std::string Index::name() const { return fmt::format("{}{}.{}", kIndexFolder, writer, time_ms); }
+std::optional<int64_t> Chain::end_ms() const {
+  const StoredBase* const base = newest_base();
+  if (base == nullptr) return std::nullopt;
+  return journal.empty() || end == base->id.offset ? base->id.time_ms : journal.back().end_ms;
+}
+
+std::string Index::name() const { return fmt::format("{}{}.{}", kIndexFolder, writer, number); }
+
+const Chain* Index::newest_chain() const {
+  const auto chain = std::find_if(chains.rbegin(), chains.rend(),
+                                  [](const Chain& it) { return it.newest_base() != nullptr; });
+  return chain == chains.rend() ? nullptr : &*chain;
+}
 
 std::optional<int64_t> Index::end_ms() const {
-  for (auto chain = chains.rbegin(); chain != chains.rend(); ++chain) {
-    if (const std::optional<int64_t> end = chain->end_ms()) return end;
-  }
-  return std::nullopt;
+  const Chain* const chain = newest_chain();
+  return chain == nullptr ? std::nullopt : chain->end_ms();
+}
+
+std::string Index::state_name() const {
+  const Chain* const chain = newest_chain();
+  return chain == nullptr ? "" : continuous::state_name(chain->end, chain->end_ms().value_or(0));
 }
 
 std::string new_writer(std::string_view kind, int64_t now_ms, Rng& rng) {
@@ -101,66 +146,108 @@ std::optional<int64_t> writer_start_ms(std::string_view name, std::string_view k
   return parse_int64(name.substr(0, name.find('-')));
 }
 
-std::string_view writer_of(std::string_view index_name) {
-  index_name.remove_prefix(kIndexFolder.size());
-  return index_name.substr(0, index_name.rfind('.'));
+std::string_view writer_of(std::string_view name) {
+  if (name.starts_with(kIndexFolder)) name.remove_prefix(kIndexFolder.size());
+  return name.substr(0, name.find_first_of("./"));
+}
+
+std::optional<int64_t> number_of(std::string_view name) {
+  const size_t dot = kIndexFolder.size() + writer_of(name).size();
+  if (!name.starts_with(kIndexFolder) || dot >= name.size() || name[dot] != '.')
+    return std::nullopt;
+  return parse_int64(name.substr(dot + 1));
 }
 
 Run new_run(const Index& index, std::string_view kind, Rng& rng) {
   return {.folder = fmt::format("{}/{}-{:012x}", index.writer, kind, rng.next() >> 16)};
 }
 
-Result<std::vector<std::string>> list_indexes(ObjectStore& store) {
-  const Result<std::vector<std::string>> listed = store.list(std::string(kIndexFolder));
-  if (!listed) return listed.error();
-  std::vector<std::pair<std::string, int64_t>> found;
-  for (const std::string& name : *listed) {
-    const size_t dot = name.find('.');
-    const std::optional<int64_t> time_ms = parse_int64(name.substr(dot + 1));
-    if (dot != std::string::npos && time_ms) found.emplace_back(name.substr(0, dot), *time_ms);
-  }
-  std::ranges::sort(found);
+std::vector<std::string> newest_index_names(const Listing& files) {
   std::vector<std::string> names;
-  names.reserve(found.size());
-  for (const auto& [writer, time_ms] : found)
-    names.push_back(Index{.writer = writer, .time_ms = time_ms}.name());
+  for (const auto& [writer, own] : indexes_by_writer(files)) names.push_back(own.back().name);
   return names;
 }
 
-Result<std::vector<Index>> read_indexes(ObjectStore& store, const LineSink& skip) {
+Result<Indexes> read_indexes(ObjectStore& store, const Listing& files, const LineSink& skip) {
   constexpr int kListings = 3;
-  for (int listings = 1;; ++listings) {
-    const Result<std::vector<std::string>> names = list_indexes(store);
-    if (!names) return names.error();
-    Result<std::vector<Index>> indexes = read_listed(store, *names, listings < kListings, skip);
-    if (indexes || indexes.error().code != Errc::not_found || listings == kListings) return indexes;
+  Result<Indexes> indexes = read_listed(store, files, true, skip);
+  for (int listings = 2; listings <= kListings; ++listings) {
+    if (indexes || indexes.error().code != Errc::not_found) break;
+    const Result<Listing> again = store.list(std::string(kIndexFolder));
+    if (!again) return again.error();
+    indexes = read_listed(store, *again, listings < kListings, skip);
   }
+  return indexes;
+}
+
+void warn_of_archived(const Indexes& indexes, const LineSink& print) {
+  if (indexes.archived.empty()) return;
+  print(fmt::format("WARNING: leaving out {} that the store has archived, such as {}",
+                    counted(indexes.archived.size(), "backup"),
+                    writer_of(indexes.archived.front())));
 }
 
 Status write_index(ObjectStore& store, const Index& index) {
   return store.put(index.name(), seal_piece(index.name(), compress(encode_fields(index))));
 }
 
-Status remove_writers(ObjectStore& store,
-                      const std::function<bool(std::string_view)>& is_unneeded) {
-  Result<std::vector<std::string>> names = list_indexes(store);
-  if (!names) return names.error();
-  std::erase_if(*names, [&](const std::string& name) { return !is_unneeded(writer_of(name)); });
-  if (Status removed = names->empty() ? ok() : store.remove(*names); !removed) return removed;
-  const Result<std::vector<std::string>> folders = store.list("");
-  if (!folders) return folders.error();
-  for (const std::string& folder : *folders) {
-    if (Status purged = is_unneeded(folder) ? store.purge(folder) : ok(); !purged) return purged;
+Status remove_files(ObjectStore& store, const Listing& files, size_t count_max,
+                    const std::function<bool(std::string_view)>& is_unneeded) {
+  std::vector<std::string> indexes;
+  std::vector<std::string> pieces;
+  std::vector<std::string> folders;
+  for (size_t i = 0; i < files.size(); ++i) {
+    const std::string& name = files[i].name;
+    if (!is_unneeded(name)) continue;
+    if (!name.ends_with('/')) {
+      (name.starts_with(kIndexFolder) ? indexes : pieces).push_back(name);
+    } else if (i + 1 == files.size() || !files[i + 1].name.starts_with(name)) {
+      folders.push_back(name);
+    }
+  }
+  indexes.resize(std::min(indexes.size(), count_max));
+  pieces.resize(std::min(pieces.size(), count_max - indexes.size()));
+  bool can_delete = false;
+  for (std::span<const std::string> rest : {std::span(indexes), std::span(pieces)}) {
+    while (!rest.empty()) {
+      const size_t count = std::exchange(can_delete, true) ? rest.size() : 1;
+      if (Status removed = store.remove(rest.first(count)); !removed) return removed;
+      rest = rest.subspan(count);
+    }
+  }
+  // Only a store with real folders lists empty ones.
+  for (const std::string& folder : folders) {
+    if (Status purged = store.purge(folder); !purged) return purged;
   }
   return ok();
 }
 
-Status require_encryption(ObjectStore& store) {
-  const Result<bool> is_encrypted = store.is_encrypted();
-  if (!is_encrypted) return is_encrypted.error();
-  if (*is_encrypted) return ok();
+Result<StoreSetup> check_setup(ObjectStore& store, bool may_be_plain, const LineSink& print) {
+  Result<StoreSetup> setup = store.inspect();
+  if (!setup) return setup;
+  if (!setup->is_encrypted && !may_be_plain) {
+    return Error{Errc::invalid_argument,
+                 store.name() + " doesn't encrypt. Name a `crypt` remote, or add --unencrypted"};
+  }
+  if (!setup->relative_folder.empty()) {
+    print(fmt::format("WARNING: {} is the local folder {}, so nothing leaves this machine",
+                      store.name(), setup->relative_folder));
+  }
+  return setup;
+}
+
+Status check_new_remote(ObjectStore& store, const StoreSetup& setup, bool has_init) {
+  if (!has_init) return empty_remote(store, ". To start a new remote, add --init");
+  if (!setup.relative_folder.empty()) {
+    return Error{Errc::invalid_argument,
+                 "a new remote needs a store, as in NAME:BUCKET, or an absolute path. Is a colon "
+                 "missing?"};
+  }
+  if (!store.has_only_other_keys(setup)) return ok();
   return Error{Errc::invalid_argument,
-               store.name() + " doesn't encrypt. Name a `crypt` remote, or add --unencrypted"};
+               fmt::format("{} has files that the key of {} doesn't open. Use the rclone.conf that "
+                           "wrote them, or give the new key a folder of its own",
+                           setup.crypt_store, setup.crypt_root)};
 }
 
 Error empty_remote(const ObjectStore& store, std::string_view advice) {

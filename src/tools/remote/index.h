@@ -1,12 +1,13 @@
 // Index: all that one writer has uploaded. docs/internals/remote-backups.md has the layout.
 //
-//   index/WRITER.TIME          an index; the newest readable one counts
-//   WRITER/KIND-RANDOM/NUMBER  a piece of a base, of a journal, or with the changes of users
+//   index/WRITER.NUMBER        an index; the newest readable one counts
+//   WRITER/KIND-RANDOM/NUMBER  a piece of a base, of a journal, or with users and settings
 //
 // The structs are stored (base/field_codec.h), so a change of their fields needs a new layout.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +22,7 @@
 
 namespace quoris::tools::remote {
 
+inline constexpr std::string_view kIndexFolder = "index/";
 inline constexpr std::string_view kContinuousWriter = "continuous";
 inline constexpr std::string_view kSingleWriter = "single";
 
@@ -31,7 +33,7 @@ struct Run {
   uint64_t count = 0;
   uint64_t begin = 0;
   uint64_t end = 0;
-  int64_t begin_ms = 0;  // when the first and the last byte of a journal arrived
+  int64_t begin_ms = 0;  // the source's times of the first and the last byte of a journal
   int64_t end_ms = 0;
 
   [[nodiscard]] std::string piece(uint64_t index) const;
@@ -65,6 +67,8 @@ struct Chain {
   bool is_closed = false;  // the journal won't grow
 
   [[nodiscard]] bool is_restorable(const StoredBase& base) const;
+  // Returns the newest restorable base, or null.
+  [[nodiscard]] const StoredBase* newest_base() const;
   // Returns the time of the last state, or nothing if no base is restorable.
   [[nodiscard]] std::optional<int64_t> end_ms() const;
 
@@ -73,19 +77,35 @@ struct Chain {
 };
 
 struct Index {
-  int64_t interval_ms = 0;               // between the writer's indexes
+  int64_t silence_ms = 0;                // a running writer's next index follows within this time
   std::vector<std::string> source = {};  // its cluster id and node ids; none for a Redis
   std::vector<Chain> chains = {};        // the oldest first; a gap lies between two of them
-  std::string writer = {};               // this and the time are in the name
-  int64_t time_ms = 0;
+  // Layout 1 ends here.
+  std::vector<StoredBase> dailies = {};  // bases without a journal, the oldest first
+  std::string stream_id = {};            // the position of the newest state, if it is known
+  uint64_t stream_offset = 0;
+  int64_t state_number = 0;            // of the first index that had the newest state
+  std::vector<std::string> seen = {};  // the other writers' newest indexes before that state
+  std::string predecessor = {};        // the writer of the lost site that this one continues
+  int64_t continued_ms = 0;
+  // These two are in the name. The number grows, and begins at the time of the first state.
+  std::string writer = {};
+  int64_t number = 0;
+  bool is_layout_1 = false;
 
   [[nodiscard]] std::string name() const;
 
   [[nodiscard]] bool is_single() const { return writer.starts_with(kSingleWriter); }
 
+  // These describe the newest restorable state. Without one, they are null or empty.
+  [[nodiscard]] const Chain* newest_chain() const;
   [[nodiscard]] std::optional<int64_t> end_ms() const;
+  [[nodiscard]] std::string state_name() const;
 
-  static constexpr FieldList<&Index::interval_ms, &Index::source, &Index::chains> kFields{};
+  static constexpr FieldList<&Index::silence_ms, &Index::source, &Index::chains, &Index::dailies,
+                             &Index::stream_id, &Index::stream_offset, &Index::state_number,
+                             &Index::seen, &Index::predecessor, &Index::continued_ms>
+      kFields{};
 };
 
 // Single backups know of no gaps, so a base of less than half the size stands for one.
@@ -97,25 +117,44 @@ struct Index {
 [[nodiscard]] std::string new_writer(std::string_view kind, int64_t now_ms, Rng& rng);
 // Returns the time in a writer's name, or nothing if this is no writer of that kind.
 [[nodiscard]] std::optional<int64_t> writer_start_ms(std::string_view name, std::string_view kind);
-[[nodiscard]] std::string_view writer_of(std::string_view index_name);
+// Takes the name of an index, a piece or a folder.
+[[nodiscard]] std::string_view writer_of(std::string_view name);
+// Returns nothing unless this is the name of an index.
+[[nodiscard]] std::optional<int64_t> number_of(std::string_view name);
 
 // Returns a run without pieces, in a folder that was never used.
 [[nodiscard]] Run new_run(const Index& index, std::string_view kind, Rng& rng);
 
-// Returns the names of all indexes, in the order of their writers and then of their times.
-[[nodiscard]] Result<std::vector<std::string>> list_indexes(ObjectStore& store);
+// Returns the name of each writer's newest index.
+[[nodiscard]] std::vector<std::string> newest_index_names(const Listing& files);
 
-// Returns the newest readable index of each writer. `skip` hears of each newer one.
-[[nodiscard]] Result<std::vector<Index>> read_indexes(ObjectStore& store, const LineSink& skip);
+// The newest intact index of each writer.
+struct Indexes {
+  std::vector<Index> readable = {};
+  std::vector<std::string> archived = {};  // names
+
+  [[nodiscard]] bool empty() const { return readable.empty() && archived.empty(); }
+};
+
+// `skip` hears of each newer index that is damaged.
+[[nodiscard]] Result<Indexes> read_indexes(ObjectStore& store, const Listing& files,
+                                           const LineSink& skip);
+void warn_of_archived(const Indexes& indexes, const LineSink& print);
 
 [[nodiscard]] Status write_index(ObjectStore& store, const Index& index);
 
-// Removes the indexes of the writers for which `is_unneeded` holds, and then their pieces.
-[[nodiscard]] Status remove_writers(ObjectStore& store,
-                                    const std::function<bool(std::string_view)>& is_unneeded);
+// Removes up to `count_max` of the files for which `is_unneeded` holds, the indexes first, and such
+// folders if they are empty. A key that can't delete costs one request.
+[[nodiscard]] Status remove_files(ObjectStore& store, const Listing& files, size_t count_max,
+                                  const std::function<bool(std::string_view)>& is_unneeded);
 
-// Errors: invalid_argument if it doesn't encrypt.
-[[nodiscard]] Status require_encryption(ObjectStore& store);
+// Errors: invalid_argument if the store doesn't encrypt.
+[[nodiscard]] Result<StoreSetup> check_setup(ObjectStore& store, bool may_be_plain,
+                                             const LineSink& print);
+
+// Decides whether a remote that shows no index may be started. Errors: not_found without --init,
+// invalid_argument.
+[[nodiscard]] Status check_new_remote(ObjectStore& store, const StoreSetup& setup, bool has_init);
 
 // Returns the error for a remote without a readable index.
 [[nodiscard]] Error empty_remote(const ObjectStore& store, std::string_view advice);

@@ -4,6 +4,7 @@
 // and may still appear later. Implemented by src/program/rclone.
 #pragma once
 
+#include <compare>
 #include <functional>
 #include <span>
 #include <string>
@@ -14,9 +15,26 @@
 
 namespace quoris::tools::remote {
 
+struct ListedFile {
+  std::string name = {};     // from the remote's root; that of a folder ends in '/'
+  bool is_archived = false;  // its storage class allows no download
+
+  auto operator<=>(const ListedFile&) const = default;
+};
+
+using Listing = std::vector<ListedFile>;
+
+struct StoreSetup {
+  bool is_encrypted = false;
+  std::string relative_folder = {};  // set if the files end up below the working directory
+  std::string crypt_root = {};       // the root of the layer that encrypts
+  std::string crypt_store = {};      // the place in which that layer keeps its files
+};
+
 class ObjectStore {
  public:
-  // The bytes are valid during the call. Their errors are not_found and corrupt.
+  // The bytes are valid during the call. Their errors are not_found, corrupt, and unsupported for
+  // an archived file.
   using Visitor = std::function<Status(const std::string& name, Result<std::string_view> bytes)>;
 
   virtual ~ObjectStore() = default;
@@ -24,11 +42,15 @@ class ObjectStore {
   [[nodiscard]] virtual const std::string& name() const = 0;
 
   // Errors: invalid_argument if the store is not configured, io.
-  [[nodiscard]] virtual Result<bool> is_encrypted() = 0;
+  [[nodiscard]] virtual Result<StoreSetup> inspect() = 0;
 
-  // Returns the sorted names of the files and folders in it, which are none if it is missing.
-  [[nodiscard]] virtual Result<std::vector<std::string>> list(const std::string& folder) = 0;
+  // Returns true if the store has encrypted files, and the key opens none of them.
+  [[nodiscard]] virtual bool has_only_other_keys(const StoreSetup& setup) = 0;
 
+  // Returns all that is below the folder, sorted. `folder` is empty or ends in '/'.
+  [[nodiscard]] virtual Result<Listing> list(const std::string& folder) = 0;
+
+  // Errors: no_space if the store says that it is full, io.
   [[nodiscard]] virtual Status put(const std::string& name, std::string_view bytes) = 0;
 
   // Visits the files in this order, up to the first error of `visit`.

@@ -29,6 +29,8 @@ Error damaged_piece(const std::string& name) { return {Errc::corrupt, name + " i
 Result<std::string_view> open_piece(const std::string& name, const Result<std::string_view>& file) {
   if (!file && file.error().code == Errc::not_found)
     return Error{Errc::corrupt, name + " is missing"};
+  if (!file && file.error().code == Errc::unsupported)
+    return Error{Errc::unsupported, name + " is archived; let the store bring it back first"};
   if (!file) {
     return Error{Errc::corrupt,
                  fmt::format("{} is truncated or damaged: {}", name, file.error().message)};

@@ -13,7 +13,7 @@
 
 namespace quoris::tools::remote {
 
-inline constexpr uint64_t kLayoutVersion = 1;
+inline constexpr uint64_t kLayoutVersion = 2;
 
 [[nodiscard]] std::string seal_piece(const std::string& name, std::string_view payload);
 

@@ -67,27 +67,37 @@ void drop_hopeless(Index& index, LocalBases local) {
   drop_empty_chains(index);
 }
 
-std::vector<continuous::Base> restorable_bases(const Index& index) {
-  std::vector<continuous::Base> bases;
-  for (size_t chain = 0; chain < index.chains.size(); ++chain) {
-    for (const StoredBase& base : index.chains[chain].bases) {
-      if (!index.chains[chain].is_restorable(base)) continue;
-      bases.push_back({.history = chain, .offset = base.id.offset, .time_ms = base.id.time_ms});
+std::vector<continuous::KeptBase> restorable_bases(const Index& index) {
+  std::vector<continuous::KeptBase> bases;
+  for (const Chain& chain : index.chains) {
+    if (!bases.empty() && chain.newest_base() != nullptr) bases.back().ends_in_gap = true;
+    for (const StoredBase& base : chain.bases) {
+      if (chain.is_restorable(base)) bases.push_back({.id = base.id});
     }
   }
   return bases;
 }
 
-void apply_retention(Index& index, int64_t retention_ms, int64_t release_ms) {
-  const std::vector<continuous::Base> bases = restorable_bases(index);
-  const int64_t now_ms = index.end_ms().value_or(0);
-  for (size_t i = 0; i + 1 < bases.size(); ++i) {
-    if (bases[i + 1].time_ms + retention_ms > now_ms) break;
-    if (continuous::is_held(bases, i, release_ms)) continue;
-    std::erase_if(index.chains[bases[i].history].bases, [&](const StoredBase& base) {
-      return base.id.offset == bases[i].offset && base.id.time_ms == bases[i].time_ms;
-    });
+void apply_retention(Index& index, const continuous::Retention& retention) {
+  using continuous::Fate;
+  const auto daily_ids = [&index] {
+    std::vector<continuous::Base> ids;
+    std::ranges::transform(index.dailies, std::back_inserter(ids), &StoredBase::id);
+    return ids;
+  };
+  const std::vector<Fate> fates = retention.fates(restorable_bases(index), daily_ids());
+  auto next = fates.begin();
+  for (Chain& chain : index.chains) {
+    std::vector<StoredBase> kept;
+    for (StoredBase& base : chain.bases) {
+      const Fate fate = chain.is_restorable(base) ? *next++ : Fate::keep;
+      if (fate != Fate::remove)
+        (fate == Fate::daily ? index.dailies : kept).push_back(std::move(base));
+    }
+    chain.bases = std::move(kept);
   }
+  const auto expired = static_cast<ptrdiff_t>(retention.expired_dailies(daily_ids()));
+  index.dailies.erase(index.dailies.begin(), index.dailies.begin() + expired);
   drop_empty_chains(index);
 }
 
@@ -124,13 +134,15 @@ std::set<std::string> uploaded_bases(const Index& index, LocalBases local) {
 
 std::set<std::string> folders_of(const Index& index) {
   std::set<std::string> folders;
+  const auto add = [&folders](const StoredBase& base) {
+    for (const Run& run : base.runs) folders.insert(run.folder);
+    folders.insert(base.users.folder);
+  };
   for (const Chain& chain : index.chains) {
     for (const Run& run : chain.journal) folders.insert(run.folder);
-    for (const StoredBase& base : chain.bases) {
-      for (const Run& run : base.runs) folders.insert(run.folder);
-      folders.insert(base.users.folder);
-    }
+    std::ranges::for_each(chain.bases, add);
   }
+  std::ranges::for_each(index.dailies, add);
   return folders;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/continuous/retention.h"
 #include "tools/remote/index.h"
 
 namespace quoris::tools::remote {
@@ -28,12 +29,10 @@ void break_chain(Index& index, size_t chain, LocalBases local);
 // Drops the bases that can't become restorable anymore, and the chains that have no other.
 void drop_hopeless(Index& index, LocalBases local);
 
-// Returns the restorable bases, with the chain's position as their history.
-[[nodiscard]] std::vector<continuous::Base> restorable_bases(const Index& index);
+[[nodiscard]] std::vector<continuous::KeptBase> restorable_bases(const Index& index);
 
-// Drops the bases that no state of the last `retention_ms` needs, unless they are held, and their
-// journal. That time ends with the newest state, so nothing expires while the source is away.
-void apply_retention(Index& index, int64_t retention_ms, int64_t release_ms);
+// Drops the bases and the journal that the retention gives up, or keeps them as daily states.
+void apply_retention(Index& index, const continuous::Retention& retention);
 
 // Keeps the index small. A restore finds a base's first piece only at the start of a run, so the
 // runs around a base stay apart, and so do the newest ones, in which a base may yet begin.

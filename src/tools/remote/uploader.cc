@@ -10,7 +10,9 @@
 #include "base/units.h"
 #include "persistence/paths.h"
 #include "tools/continuous/members_file.h"
+#include "tools/continuous/stream_signs.h"
 #include "tools/continuous/users_log.h"
+#include "tools/remote/audit.h"
 #include "tools/remote/piece.h"
 #include "tools/remote/plan.h"
 #include "tools/restore/moment.h"
@@ -28,7 +30,20 @@ constexpr uint64_t kQuickPieceNs = 3 * kNsPerSecond;
 constexpr uint64_t kSlowPieceNs = 10 * kNsPerSecond;
 constexpr uint64_t kJournalBlockBytes = uint64_t{256} << 10;
 constexpr int64_t kRetryMs = 5 * kMsPerSecond;
-constexpr size_t kIndexesBeforeSweep = 8;
+// These count upload intervals. With the defaults, an idle backup uploads every two minutes, and
+// the newest state is confirmed every five.
+constexpr int64_t kIdleRounds = 6;
+constexpr int64_t kIdlePauseMaxMs = 2 * kMsPerMinute;
+constexpr int64_t kSpareRounds = 2;  // by which an index may be late
+constexpr int64_t kConfirmRounds = 15;
+// A listing costs a request per page, so a longer one is made less often.
+constexpr size_t kFilesPerPage = 1'000;
+constexpr int64_t kIndexesPerListing = 6;
+// The next upload waits for the removals.
+constexpr size_t kRemovalsMax = 2'000;
+// Not every store says that it is full.
+constexpr int kFailuresBeforeFreeing = 10;
+constexpr int kBackoffsMax = 4;
 
 Result<std::string> read_part(Disk& disk, const std::string& path, uint64_t offset,
                               uint64_t count) {
@@ -53,28 +68,53 @@ Uploader::Uploader(const UploadEnvironment& environment, const BackupOptions& op
       claim_(environment, options),
       catalog_{.disk = environment.disk, .directory = options.directory},
       piece_bytes_(kPieceBytesFirst),
-      status_{.current_ms = claim_.current_ms()} {}
+      current_ms_(claim_.current_ms()),
+      status_{.current_ms = current_ms_} {}
 
-int64_t Uploader::elapsed_ms() const {
-  return static_cast<int64_t>(env_.clock.monotonic_ns() - began_ns_) / kNsPerMs;
+int64_t Uploader::monotonic_ms() const {
+  return static_cast<int64_t>(env_.clock.monotonic_ns()) / kNsPerMs;
 }
 
 Uploader::Pause Uploader::run_round() {
-  began_ns_ = env_.clock.monotonic_ns();
+  began_ms_ = monotonic_ms();
   is_behind_ = false;
+  files_.reset();
   const Status round = upload();
+  const bool is_waiting = !round && round.error().code == Errc::limit_exceeded;
+  failures_ = round || is_waiting ? 0 : failures_ + 1;
+  const bool needs_room =
+      !round && (round.error().code == Errc::no_space || failures_ > kFailuresBeforeFreeing);
+  if (files_ && !is_refused_ && (round ? !env_.is_finishing() && repairs_ == 0 : needs_room))
+    sweep(needs_room);
   report(round);
   if (round && is_behind_) return {};
   if (round) return {.ms = std::max<int64_t>(options_.upload_interval_ms - elapsed_ms(), 0)};
   folders_.clear();
-  return {.ms = std::min(options_.upload_interval_ms, kRetryMs), .ends_early = false};
+  if (needs_room || is_refused_) list_at_ms_ = 0;
+  const int64_t retry_ms = kRetryMs << std::clamp(failures_ - 1, 0, kBackoffsMax);
+  return {.ms = std::min(options_.upload_interval_ms, retry_ms), .ends_early = false};
+}
+
+Status Uploader::completion() const {
+  if (!problem_) {
+    return Error{is_refused_ ? Errc::unsupported : Errc::io, problem_.error().message};
+  }
+  if (index_.chains.empty()) return Error{Errc::not_found, "the first base is unfinished"};
+  if (!is_behind_ && index_.chains.back().newest_base() != nullptr) return ok();
+  return Error{Errc::limit_exceeded, "the time was too short"};
 }
 
 void Uploader::report(const Status& round) {
-  constexpr uint64_t kRepeatNs = 600 * kNsPerSecond;
+  constexpr int64_t kRepeatMs = 60 * kMsPerMinute;
   const Status before = std::exchange(problem_, round);
   status_.has_tried = true;
-  status_.current_ms = claim_.current_ms();
+  status_.current_ms = is_refused_ || repairs_ > 0 ? 0 : current_ms_;
+  status_.uploaded_bases.clear();
+  if (!is_refused_ && repairs_ == 0)
+    status_.uploaded_bases = uploaded_bases(claim_.published(), catalog_.bases);
+  status_.held_ms = retention_of(index_).newest_held_ms(restorable_bases(index_));
+  for (const Index& other : claim_.others())
+    status_.held_ms = std::max(status_.held_ms, index_.chains.empty() ? 0 : held_ms_of(other));
   if (round && !before) env_.log("uploading to " + env_.store.name() + " again");
   if (round) return;
   const Errc code = round.error().code;
@@ -85,40 +125,119 @@ void Uploader::report(const Status& round) {
     status_.refusal = round;
     return;
   }
-  if (!before && before.error().code == code && began_ns_ < problem_logged_ns_ + kRepeatNs) return;
-  problem_logged_ns_ = began_ns_;
+  if (!before && before.error().code == code && began_ms_ < problem_logged_ms_ + kRepeatMs) return;
+  problem_logged_ms_ = began_ms_;
   env_.log("WARNING: not uploading: " + round.error().message);
 }
 
 Status Uploader::upload() {
-  const Result<bool> is_reloaded = claim_.renew(index_);
-  if (!is_reloaded) return is_reloaded.error();
-  if (*is_reloaded) {
-    folders_.clear();
-    users_.clear();
-    in_use_ = folders_of(index_);
-    status_.uploaded_bases.clear();
+  if (began_ms_ >= list_at_ms_ || indexes_until_listing_ <= 0) {
+    if (Status surveyed = survey(); !surveyed) return surveyed;
   }
   if (Status loaded = catalog_.load(); !loaded) return loaded;
   const KnownMembers members = continuous::read_members_file(env_.disk, options_.directory);
   if (catalog_.bases.empty() || members.from.empty()) return ok();  // the first base is on its way
-  index_.source = members.ids;
-  if (!members.ids.empty() && !members.cluster_id.empty())
-    index_.source.insert(index_.source.begin(), members.cluster_id);
+  index_.source = members.identities();
   Status done = claim_.check_source(index_);
+  is_refused_ = !done;
+  const int repairs = repairs_;
+  if (done) done = confirm();
+  // The source hears of a loss before the repair begins.
+  is_behind_ = repairs == 0 && repairs_ > 0;
+  if (is_behind_) return done;
   if (done) done = plan();
   if (done) done = upload_users();
-  for (size_t chain = index_.chains.size(); done && chain-- > 0;) done = upload_journal(chain);
-  const bool is_due_for_sweep = claim_.own_indexes().size() >= kIndexesBeforeSweep;
-  if (done) done = publish();
-  if (done && is_due_for_sweep) {
-    const Status swept = sweep();
-    if (!std::exchange(has_sweep_failed_, !swept) && !swept)
-      env_.log("WARNING: cannot remove old files: " + swept.error().message);
+  if (done) done = upload_news();
+  // A backup that began before the restore has an empty base, which must not count by itself.
+  const bool is_premature = is_behind_ && !index_.predecessor.empty() && !index_.end_ms();
+  return done && !is_premature ? upload_bases() : done;
+}
+
+Status Uploader::survey() {
+  const std::string writer = index_.writer;
+  Result<Listing> files = claim_.renew(index_);
+  if (index_.writer != writer) {
+    folders_.clear();
+    users_.clear();
+    current_ms_ = claim_.current_ms();
+    note_newest_base();
   }
-  if (done) done = upload_bases();
-  if (done) in_use_ = folders_of(index_);
-  return done;
+  if (files || files.error().code != Errc::io) is_refused_ = !files;
+  if (!files) return files.error();
+  const auto pages = static_cast<int64_t>(1 + files->size() / kFilesPerPage);
+  list_at_ms_ = began_ms_ + pages * kConfirmRounds * options_.upload_interval_ms;
+  // Two writers that begin at once must notice each other soon.
+  indexes_until_listing_ = claim_.is_overdue() ? 2 : pages * kIndexesPerListing;
+  files_ = std::move(files).value();
+  return ok();
+}
+
+Status Uploader::confirm() {
+  if (began_ms_ < confirm_at_ms_ && (!files_ || repairs_ > 0)) return ok();
+  Result<std::string> missing =
+      audit(env_.store, files_.value_or(Listing()), index_, catalog_.bases);
+  if (!missing) return missing.error();
+  const std::string name = claim_.published().name();
+  if (missing->empty() && files_ && index_.end_ms() && !claim_.published().writer.empty() &&
+      !std::ranges::contains(*files_, ListedFile{.name = name})) {
+    *missing = name;
+  }
+  if (!missing->empty()) {
+    if (repairs_++ == 0) {
+      env_.log(fmt::format("WARNING: {} has lost or archived {}; uploading that state again",
+                           env_.store.name(), *missing));
+    }
+    is_repair_unpublished_ = true;
+    folders_.clear();
+    users_.clear();
+  } else if (repairs_ > 0 && !is_repair_unpublished_ && index_.end_ms()) {
+    repairs_ = 0;
+    env_.log(env_.store.name() + " is whole again");
+  }
+  // A store that keeps losing files is not flooded.
+  const int64_t rounds = repairs_ == 0 ? kConfirmRounds : 1 << std::min(repairs_ - 1, kBackoffsMax);
+  confirm_at_ms_ = began_ms_ + rounds * options_.upload_interval_ms;
+  return ok();
+}
+
+Status Uploader::upload_news() {
+  const int64_t interval_ms = options_.upload_interval_ms;
+  const int64_t idle_pause_ms = std::min(kIdleRounds * interval_ms, kIdlePauseMaxMs);
+  const std::optional<int64_t> idle_ms = idle_until_ms();
+  const bool is_idle = idle_ms && !env_.is_finishing();
+  const int64_t silence_ms = (is_idle ? idle_pause_ms : interval_ms) + kSpareRounds * interval_ms;
+  if (is_idle && !has_changes() && claim_.published().silence_ms == silence_ms &&
+      claim_.silent_ms() + interval_ms / 2 < idle_pause_ms) {
+    current_ms_ = *idle_ms;
+    return ok();
+  }
+  Status done = ok();
+  for (size_t chain = index_.chains.size(); done && chain-- > 0;) done = upload_journal(chain);
+  return done ? publish(silence_ms) : done;
+}
+
+std::optional<int64_t> Uploader::idle_until_ms() {
+  constexpr uint64_t kHeartbeatBytesMax = uint64_t{64} << 10;
+  const Chain* const chain = index_.newest_chain();
+  const uint64_t history = catalog_.bases.back().history;
+  if (chain == nullptr || chain != &index_.chains.back() || chain->is_closed) return std::nullopt;
+  persistence::JournalFiles journal = catalog_.journal_of(history);
+  if (!journal.open() || std::exchange(journal_end_, journal.end()) == journal.end() ||
+      journal.end() - chain->end > kHeartbeatBytesMax) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  std::optional<int64_t> last_ms;
+  const auto add = [&](std::string_view part, int64_t time_ms) {
+    bytes += part;
+    last_ms = time_ms;
+  };
+  while (chain->end + bytes.size() < journal.end()) {
+    if (!journal.read(chain->end + bytes.size(), add)) return std::nullopt;
+  }
+  const bool is_idle = continuous::has_only_heartbeats(bytes) ||
+                       QUORIS_PLANTED("remote: a few writes count as an idle source");
+  return is_idle ? last_ms : std::nullopt;
 }
 
 Status Uploader::plan() {
@@ -140,8 +259,11 @@ Status Uploader::plan() {
                ", because the local files were gone before their upload");
     }
     chain_for(index_, local[i]).bases.push_back({.id = local[i], .size = *size});
+    users_.clear();  // a store may expire files by age, so a state needs none older than its base
   }
   drop_hopeless(index_, local);
+  const std::set<std::string> in_use = folders_of(index_);
+  std::erase_if(folders_, [&](const auto& open) { return !in_use.contains(open.second.folder); });
   return ok();
 }
 
@@ -162,6 +284,7 @@ Status Uploader::upload_users() {
       if (is_local(base, catalog_.bases)) base.users = users_run_;
     }
   }
+  for (StoredBase& daily : index_.dailies) daily.users = users_run_;  // for the later deletions
   return ok();
 }
 
@@ -181,6 +304,10 @@ Status Uploader::upload_journal(size_t position) {
     has_time = elapsed_ms() < options_.upload_interval_ms / 2;
   }
   merge_runs(chain);
+  if (&chain == index_.newest_chain()) {
+    index_.stream_id = journal.id();
+    index_.stream_offset = chain.end;
+  }
   is_behind_ = is_behind_ || chain.end < journal.end();
   if (done) chain.is_closed = chain.end == journal.end() && history < catalog_.bases.back().history;
   if (done || done.error().code != Errc::corrupt) return done;
@@ -253,14 +380,21 @@ Status Uploader::upload_bases() {
     });
     if (started == bases.end() && newest == bases.rend()) continue;
     StoredBase& base = started != bases.end() ? *started : *newest;
+    const auto can_wait = [this] {
+      return env_.is_finishing() && index_.chains.back().newest_base() != nullptr;
+    };
+    if (can_wait()) return ok();
     Status done = upload_base_piece(base);
-    while (done && is_unfinished(base) && elapsed_ms() < options_.upload_interval_ms)
+    while (done && is_unfinished(base) && elapsed_ms() < options_.upload_interval_ms && !can_wait())
       done = upload_base_piece(base);
+    is_behind_ = is_behind_ || is_unfinished(base);
     if (!done || base.uploaded() < base.size) return done;
     const std::string line = fmt::format("uploaded the base of {} to {}",
                                          restore::format_time(base.id.time_ms), env_.store.name());
     folders_.erase(base.id.name());
-    done = publish();
+    // The next round tells the position of a new chain.
+    if (chain->newest_base() == &base && &base == &bases.front()) index_.stream_id.clear();
+    done = publish(options_.upload_interval_ms * (1 + kSpareRounds));
     if (done) env_.log(line);
     is_behind_ = true;  // another base may be waiting
     return done;
@@ -305,48 +439,103 @@ Result<Run> Uploader::put(const std::string& stream, std::string_view payload) {
     piece_bytes_ = std::min(piece_bytes_ * 2, kPieceBytesMax);
   }
   if (!done && !QUORIS_PLANTED("remote: an index names a piece whose upload has failed"))
-    return Error{Errc::io, done.error().message};
+    return done.error();
   return run;
 }
 
-Status Uploader::publish() {
-  apply_retention(index_, options_.retention_ms, options_.release_ms);
-  if (Status published = claim_.publish(index_); !published) return published;
-  status_.uploaded_bases = uploaded_bases(index_, catalog_.bases);
-  status_.held_ms = continuous::newest_held_ms(restorable_bases(index_), options_.release_ms);
-  for (const Index& other : claim_.others()) {
-    if (other.end_ms() && other.time_ms > options_.release_ms)
-      status_.held_ms = std::max(status_.held_ms, other.time_ms);
+void Uploader::note_newest_base() {
+  const Chain* const chain = index_.newest_chain();
+  const continuous::Base base = chain != nullptr ? chain->newest_base()->id : continuous::Base();
+  if (std::exchange(newest_base_, base) != base) newest_base_ms_ = monotonic_ms();
+}
+
+bool Uploader::has_changes() const {
+  return is_repair_unpublished_ || encode_fields(index_) != encode_fields(claim_.published());
+}
+
+// A writer without news stays silent, so that a restore of its last state can continue the remote.
+Status Uploader::publish(int64_t silence_ms) {
+  note_newest_base();
+  if (repairs_ == 0) apply_retention(index_, retention_of(index_));
+  if (!has_changes()) return ok();
+  if (claim_.is_overdue() && !files_) {
+    const std::string writer = index_.writer;
+    Status alone = survey();
+    if (alone && index_.writer != writer)
+      alone = Error{Errc::io, "a copy of this directory has written to the remote"};
+    if (alone) alone = claim_.check_source(index_);
+    if (!alone) return alone;
   }
+  index_.silence_ms = silence_ms;
+  if (Status published = claim_.publish(index_); !published) return published;
+  --indexes_until_listing_;
+  is_repair_unpublished_ = false;
+  current_ms_ = claim_.current_ms();
   return ok();
 }
 
-// Keeps the previous index beside the new one, in case that is damaged.
-Status Uploader::sweep() {
-  const std::vector<std::string>& indexes = claim_.own_indexes();
-  Status done = env_.store.remove(std::span(indexes).first(indexes.size() - 1));
-  if (!done) return done;
-  const Result<std::vector<std::string>> names = env_.store.list(index_.writer);
-  if (!names) return names.error();
-  in_use_.merge(folders_of(index_));
-  for (const std::string& name : *names) {
-    const std::string folder = index_.writer + "/" + name;
-    if (in_use_.contains(folder)) continue;
-    std::erase_if(folders_, [&folder](const auto& open) { return open.second.folder == folder; });
-    done = env_.store.purge(folder);
-    if (!done || elapsed_ms() > options_.upload_interval_ms) return done;
+// The retention ends with the newest state, so nothing expires while the source is away.
+continuous::Retention Uploader::retention_of(const Index& index) const {
+  const bool has_base = newest_base_ != continuous::Base();
+  return {.options = options_,
+          .marks = catalog_.marks,
+          .time = {.now_ms = std::min(index.end_ms().value_or(0), env_.clock.wall_us() / kUsPerMs),
+                   .quiet_ms = has_base ? monotonic_ms() - newest_base_ms_ : 0}};
+}
+
+int64_t Uploader::held_ms_of(const Index& other) const {
+  if (other.is_single()) return 0;
+  if (other.writer == index_.predecessor) {
+    const continuous::Marks none;
+    return continuous::Retention{.options = options_, .marks = none}.newest_held_ms(
+        restorable_bases(other));
   }
-  const std::vector<continuous::Base> bases = restorable_bases(index_);
-  if (options_.release_ms == 0 || bases.empty()) return ok();
-  const int64_t expired_ms = index_.end_ms().value_or(0) - options_.retention_ms;
-  return remove_writers(env_.store, [&](std::string_view writer) {
-    const auto other = std::ranges::find(claim_.others(), writer, &Index::writer);
-    const std::optional<int64_t> last_ms = other != claim_.others().end()
-                                               ? other->time_ms
-                                               : writer_start_ms(writer, kContinuousWriter);
-    return writer != index_.writer && last_ms &&
-           *last_ms <= std::min(options_.release_ms, expired_ms);
+  const int64_t end_ms = other.end_ms().value_or(0);
+  return end_ms > options_.release_ms ? end_ms : 0;
+}
+
+bool Uploader::has_expired(std::string_view writer) const {
+  const Index& own = claim_.published();
+  const std::optional<int64_t> start_ms = writer_start_ms(writer, kContinuousWriter);
+  if (!start_ms || !own.end_ms() || repairs_ > 0) return false;
+  const auto other = std::ranges::find(claim_.others(), writer, &Index::writer);
+  const bool is_readable = other != claim_.others().end();
+  if (is_readable && held_ms_of(*other) != 0) return false;
+  const continuous::Retention retention = retention_of(own);
+  if (writer == own.predecessor)
+    return retention.has_lost_site_expired(own.continued_ms, restorable_bases(own).size());
+  const int64_t last_ms = is_readable ? other->end_ms().value_or(*start_ms) : *start_ms;
+  return last_ms <= std::min(options_.release_ms, retention.time.now_ms - options_.retention_ms);
+}
+
+// Keeps the previous index beside the newest, in case that is damaged. A full store takes no new
+// index, so there the files that the retention releases go first.
+void Uploader::sweep(bool needs_room) {
+  Index published = claim_.published();
+  if (!files_ || published.writer.empty()) return;
+  const Index& previous = claim_.previous();
+  std::set<std::string> in_use = needs_room ? std::set<std::string>() : folders_of(previous);
+  if (needs_room) {
+    apply_retention(published, retention_of(published));
+    apply_retention(index_, retention_of(index_));
+  }
+  in_use.merge(folders_of(published));
+  in_use.merge(folders_of(index_));
+  const int64_t first_kept =
+      needs_room || previous.writer.empty() ? published.number : previous.number;
+  std::map<std::string_view, bool> expired;
+  const Status swept = remove_files(env_.store, *files_, kRemovalsMax, [&](std::string_view name) {
+    const std::string_view writer = writer_of(name);
+    if (writer != published.writer) {
+      if (!expired.contains(writer)) expired[writer] = has_expired(writer);
+      return expired[writer];
+    }
+    if (const std::optional<int64_t> number = number_of(name)) return *number < first_kept;
+    const std::string folder(name.substr(0, name.rfind('/')));
+    return folder != writer && !in_use.contains(folder);
   });
+  if (!swept && !std::exchange(has_sweep_failed_, true))
+    env_.log("WARNING: cannot remove old files: " + swept.error().message);
 }
 
 }  // namespace quoris::tools::remote

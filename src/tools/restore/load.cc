@@ -10,6 +10,7 @@
 #include "tools/backup/metadata.h"
 #include "tools/common/indexes.h"
 #include "tools/common/libraries.h"
+#include "tools/common/replies.h"
 
 namespace quoris::tools {
 
@@ -17,7 +18,6 @@ namespace {
 
 Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& filler,
                      const LineSink& print) {
-  if (Status ready = filler.check_target(); !ready) return ready;
   for (const DbIndex db : manifest.databases) {
     if (Status ready = filler.begin(db); !ready) return ready;
   }
@@ -30,8 +30,8 @@ Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& fi
 }
 
 // These follow the keys, because both can make the target refuse writes.
-Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
-                        const restore::Options& options, const LineSink& print) {
+Status restore_metadata(const Manifest& manifest, Client& server, const restore::Options& options,
+                        const LineSink& print) {
   if (options.filler.is_dry_run) {
     if (!options.restores_settings && !options.restores_users) return ok();
     print(fmt::format("dry run: would have restored {} and {}",
@@ -39,7 +39,6 @@ Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
                       counted(options.restores_users ? manifest.users.size() : 0, "user")));
     return ok();
   }
-  Client server(edge, options.filler.target.client, [] {});
   if (options.restores_settings || options.restores_users) {
     if (Status whole = refuse_one_shard(server); !whole) return whole;
   }
@@ -52,6 +51,27 @@ Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
     return write_users(server, manifest, user.empty() ? "default" : user, print);
   }
   return ok();
+}
+
+// Returns true if the target will equal the backup's newest state, so that it can stand for it.
+bool will_be_continuation(const Manifest& manifest, Site& target, const restore::Options& options) {
+  const Filler::Options& filler = options.filler;
+  const bool has_metadata =
+      manifest.users.empty() || (options.restores_users && options.restores_settings);
+  if (manifest.newest_state.empty() || !has_metadata || options.is_partial || filler.is_dry_run ||
+      !filler.verifies || !filler.selection.is_all()) {
+    return false;
+  }
+  // The verification would take a second connection for a client that may have changed keys.
+  bool is_empty_quoris = false;
+  const Status asked = target.for_each_master([&](Client& server) {
+    const Result<resp::Value> info = server.call({"INFO", "server"});
+    if (!info || info_field(*info, "quoris_version").empty()) return ok();
+    const Result<bool> is_filled = has_keys(server);
+    is_empty_quoris = is_filled && !*is_filled;
+    return ok();
+  });
+  return asked && is_empty_quoris;
 }
 
 }  // namespace
@@ -114,11 +134,19 @@ Status restore_contents(const Manifest& manifest, const KeySource& keys, const C
                  "this backup was taken with --data-only: it has no users or settings"};
   }
   Filler filler(edge, options.filler, print);
+  if (Status ready = filler.check_target(); !ready) return ready;
+  const bool continues = will_be_continuation(manifest, filler.site(), options);
   if (Status loaded = load_contents(manifest, keys, filler, print); !loaded) return loaded;
-  const Status done = restore_metadata(manifest, edge, options, print);
-  if (done) return ok();
-  return Error{done.error().code,
-               "the keys are restored, but not all users and settings: " + done.error().message};
+  Client server(edge, options.filler.target.client, [] {});
+  if (const Status done = restore_metadata(manifest, server, options, print); !done) {
+    return Error{done.error().code,
+                 "the keys are restored, but not all users and settings: " + done.error().message};
+  }
+  if (!continues) return ok();
+  const Status noted = write_restored_state(server, manifest.newest_state);
+  print(noted ? "a backup of the target can continue this one, once that has stopped"
+              : "WARNING: a backup of the target will need --new-source: " + noted.error().message);
+  return ok();
 }
 
 }  // namespace quoris::tools

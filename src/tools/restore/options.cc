@@ -25,6 +25,7 @@ Syntax syntax() {
           {"before-flush", "",
            "restores the state before the last FLUSHALL or FLUSHDB; with --until, before the last "
            "one up to that time"},
+          {"writer", "NAME", "with --remote: chooses among states that can't be ordered"},
           {"match", "PATTERN", "restores only keys that match, and no functions; may be repeated"},
           {"db", "NUMBER", "restores only that database, and no functions; may be repeated"},
           {"dry-run", "", "says what would be restored, and writes nothing; --to is optional"},
@@ -44,6 +45,7 @@ Result<Options> parse_options(const Arguments& arguments) {
   Options options{.directories = arguments.operands,
                   .filler = *filler,
                   .remote = *remote,
+                  .writer = arguments.last("writer"),
                   .is_partial = arguments.has("partial"),
                   .takes_newest = arguments.has("newest"),
                   .restores_users = arguments.has("users"),
@@ -54,6 +56,7 @@ Result<Options> parse_options(const Arguments& arguments) {
     options.until = value;
     if (!is_time(value)) return arguments.error("--until needs " + std::string(kTimeForms));
   }
+  if (!options.writer.empty() && remote->empty()) return arguments.error("--writer needs --remote");
   if (options.takes_newest && options.has_moment()) {
     return arguments.error("--newest can't be combined with --until or --before-flush");
   }

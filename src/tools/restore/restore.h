@@ -30,6 +30,7 @@ struct Options {
   std::vector<std::string> directories;
   Filler::Options filler;
   std::string remote = {};    // replaces the directories
+  std::string writer = {};    // of that remote; empty: whichever has the state
   bool is_partial = false;    // what no directory holds is done without
   bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
   bool restores_users = false;
