@@ -1,6 +1,7 @@
 // Stream records: bytes that came from outside are checked before anything is done.
 #include "types/stream/value/stream_records.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
@@ -157,6 +158,33 @@ TEST_CASE("stream records: names that entries have in common stand there once", 
   StreamValue copy;
   apply_records(copy, all.bytes(), {});
   CHECK(copy.size() == 50);
+}
+
+TEST_CASE("stream records: a loaded stream has the blocks of its original", "[store]") {
+  const StreamLimits limits = GENERATE(StreamLimits(), StreamLimits{.bytes = 300, .entries = 0});
+  testing::TestRng rng(1);
+  StreamRecords added;
+  std::string name = "a";
+  for (uint64_t i = 1; i <= 1'000; ++i) {
+    if (rng.below(20) == 0) name = std::string(1 + rng.below(2), 'a');
+    const std::string text(rng.below(60), 'v');
+    const std::string number = std::to_string(rng.next() >> (1 + rng.below(63)));
+    added.added(i, {.ms = i / 3, .seq = i}, std::vector<std::string_view>{name, text, "7", number});
+  }
+  const auto records_of = [](const StreamValue& stream) {
+    StreamRecords all;
+    StreamPieces().take(stream, ~size_t{0}, all);
+    return std::string(all.bytes());
+  };
+  StreamValue stream;
+  apply_records(stream, added.bytes(), limits);
+  StreamValue copy;
+  apply_records(copy, records_of(stream), limits);
+  CHECK(copy.memory() == stream.memory());
+  CHECK(std::ranges::equal(copy.blocks(), stream.blocks(), {}, &StreamBlock::last,
+                           &StreamBlock::last));
+  apply_records(copy, records_of(stream), limits);
+  CHECK((records_of(copy) == records_of(stream)));
 }
 
 }  // namespace

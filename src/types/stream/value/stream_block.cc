@@ -175,7 +175,7 @@ StreamBlock::StreamBlock(StreamId id, StreamFields fields) : base_(id), before_(
   size_ = static_cast<uint32_t>(out - bytes_);
   begin_ = size_;
   listpack_bytes_ = static_cast<uint32_t>(listpack_head(fields));
-  write(id, fields);
+  write(id, fields, true);
 }
 
 bool StreamBlock::has_names(StreamFields fields) const {
@@ -190,9 +190,13 @@ bool StreamBlock::has_names(StreamFields fields) const {
 }
 
 bool StreamBlock::takes(StreamId id, StreamFields fields, const StreamLimits& limits) const {
+  return takes_text(id, text_size(fields), limits);
+}
+
+bool StreamBlock::takes_text(StreamId id, size_t text_bytes, const StreamLimits& limits) const {
   const uint64_t bytes_max =
       limits.bytes == 0 || limits.bytes > kNodeBytesMax ? kNodeBytesMax : limits.bytes;
-  if (listpack_bytes_ + text_size(fields) >= bytes_max) return false;
+  if (listpack_bytes_ + text_bytes >= bytes_max) return false;
   if (limits.entries != 0 && written() >= limits.entries) return false;
   return spans(id);
 }
@@ -203,11 +207,21 @@ bool StreamBlock::spans(StreamId id) const {
 
 void StreamBlock::append(StreamId id, StreamFields fields) {
   QUORIS_ASSERT(id > last_);
-  write(id, fields);
+  write(id, fields, has_names(fields));
 }
 
-void StreamBlock::write(StreamId id, StreamFields fields) {
-  const bool has_names = this->has_names(fields);
+[[gnu::flatten]] bool StreamBlock::try_append(StreamId id, StreamFields fields,
+                                              const StreamLimits& limits) {
+  size_t text_bytes_max = 0;
+  for (const StringView& element : fields) {
+    text_bytes_max += element.is_integer ? kInt64TextMax : element.bytes.size();
+  }
+  if (id <= last_ || !takes_text(id, text_bytes_max, limits)) return false;
+  write(id, fields, true);
+  return true;
+}
+
+void StreamBlock::write(StreamId id, StreamFields fields, bool has_names) {
   reserve(size_ + 3 * kVarintMax + body_size_of(fields));
   char* out = put_entry_head(bytes_ + size_, last_, id, has_names);
   if (!has_names) out = put_varint(out, fields.size() / 2);

@@ -102,6 +102,11 @@ class StreamBlock {
   [[nodiscard]] bool takes(StreamId id, StreamFields fields, const StreamLimits& limits) const;
   // REQUIRES: takes(), id > last().
   void append(StreamId id, StreamFields fields);
+  // Returns true if the fields have the names that the block keeps only once.
+  [[nodiscard]] bool has_names(StreamFields fields) const;
+  // A quicker append() that needs no takes(). It may return false, and do nothing, although the
+  // entry fits. REQUIRES: has_names(fields).
+  [[nodiscard]] bool try_append(StreamId id, StreamFields fields, const StreamLimits& limits);
   // REQUIRES: count < count().
   void drop_first(size_t count);
 
@@ -160,8 +165,8 @@ class StreamBlock {
 
   // At the end, of a block without entries as well.
   void add(StreamId id, StreamFields fields);
-  void write(StreamId id, StreamFields fields);
-  [[nodiscard]] bool has_names(StreamFields fields) const;
+  void write(StreamId id, StreamFields fields, bool has_names);
+  [[nodiscard]] bool takes_text(StreamId id, size_t text_bytes, const StreamLimits& limits) const;
   void reserve(size_t size);
   void resize(size_t capacity);
 

@@ -208,7 +208,14 @@ class StreamRecordsReader {
     return true;
   }
 
-  [[nodiscard]] bool number(uint64_t& value) {
+  [[nodiscard, gnu::flatten]] bool number(uint64_t& value) {
+    // Most are kinds and small differences, which have only a head and a tail.
+    if (rest_.size() >= 2 && packed::layout::head_at(rest_.data()) >= packed::layout::kSmall &&
+        packed::layout::is_tail_of(1, rest_.data() + 1)) [[likely]] {
+      value = packed::layout::head_at(rest_.data()) - packed::layout::kSmall;
+      rest_.remove_prefix(2);
+      return true;
+    }
     StringView read;
     if (!element(read) || !read.is_integer) return false;
     value = static_cast<uint64_t>(read.integer);
@@ -313,12 +320,16 @@ class StreamRecordsReader {
   }
 
   // fields_ are those of the entry before.
-  [[nodiscard]] bool alike() {
+  [[nodiscard, gnu::flatten]] bool alike() {
     if (fields_.empty() || !id()) return false;
     for (size_t i = 1; i < fields_.size(); i += 2) {
       if (!element(fields_[i])) return false;
     }
-    if (stream_ != nullptr) stream_->put(id_, fields_, limits_);
+    if (stream_ == nullptr) return true;
+    const bool may_append = previous_ == StreamRecord::alike && last_block_has_names_;
+    if (may_append && stream_->try_append(id_, fields_, limits_)) return true;
+    stream_->put(id_, fields_, limits_);
+    last_block_has_names_ = stream_->blocks().back().has_names(fields_);
     return true;
   }
 
@@ -409,6 +420,7 @@ class StreamRecordsReader {
   bool has_group_ = false;
   bool has_consumer_ = false;
   bool has_idmp_ = false;
+  bool last_block_has_names_ = false;  // those of fields_, as of the last `alike` record
   StreamGroup* group_ = nullptr;
   StreamConsumer* consumer_ = nullptr;
   std::string_view name_;

@@ -221,6 +221,13 @@ void StreamValue::put(StreamId id, StreamFields fields, const StreamLimits& limi
   add_block(blocks_.size(), StreamBlock(id, fields));
 }
 
+bool StreamValue::try_append(StreamId id, StreamFields fields, const StreamLimits& limits) {
+  bool has_appended = false;
+  change_block(blocks_.back(),
+               [&](StreamBlock& block) { has_appended = block.try_append(id, fields, limits); });
+  return has_appended;
+}
+
 // What comes in parts, or is replayed over a walk of the stream, comes here: later entries may be
 // there already. They go into a block of their own, or each one in front of them would cost as much
 // as all that are behind it.

@@ -136,6 +136,8 @@ class StreamValue final : public RecordValue {
 
   // Puts an entry where it belongs, in place of one with this id.
   void put(StreamId id, StreamFields fields, const StreamLimits& limits);
+  // See StreamBlock::try_append(). REQUIRES: the last block has the names of these fields.
+  [[nodiscard]] bool try_append(StreamId id, StreamFields fields, const StreamLimits& limits);
   void erase(StreamId id);
   void trim(StreamId up_to);
 
