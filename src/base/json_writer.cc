@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <array>
+#include <bit>
 #include <cmath>
+#include <cstring>
 
 #include "base/append_format.h"
 #include "base/assert.h"
@@ -14,9 +17,25 @@ namespace {
 constexpr std::string_view kLineSeparator = "\xe2\x80\xa8";
 constexpr std::string_view kParagraphSeparator = "\xe2\x80\xa9";
 
-bool is_plain(char c) {
-  const auto byte = static_cast<unsigned char>(c);
-  return byte >= 0x20 && byte < 0x7f && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&';
+// Every target has vectors of this size.
+using JsonBlock [[gnu::vector_size(16)]] = uint8_t;
+
+// `bytes` is one byte, or a JsonBlock.
+auto is_special(auto bytes) {
+  return bytes < 0x20 || bytes >= 0x7f || bytes == '"' || bytes == '\\' || bytes == '<' ||
+         bytes == '>' || bytes == '&';
+}
+
+// Returns how many bytes at the start can be copied as they are.
+size_t plain_length(std::string_view bytes) {
+  size_t length = 0;
+  for (JsonBlock block{}; length + sizeof block <= bytes.size(); length += sizeof block) {
+    std::memcpy(&block, bytes.data() + length, sizeof block);
+    const auto marks = std::bit_cast<std::array<uint64_t, 2>>(is_special(block));
+    if ((marks[0] | marks[1]) != 0) break;
+  }
+  while (length < bytes.size() && !is_special(static_cast<uint8_t>(bytes[length]))) ++length;
+  return length;
 }
 
 }  // namespace
@@ -103,6 +122,12 @@ void JsonWriter::separate() {
 void JsonWriter::append_quoted(std::string_view bytes) {
   out_ += '"';
   while (!bytes.empty()) {
+    if (!is_special(static_cast<uint8_t>(bytes.front()))) {
+      const size_t plain = plain_length(bytes);
+      out_ += bytes.substr(0, plain);
+      bytes.remove_prefix(plain);
+      continue;
+    }
     const size_t length = utf8_length(bytes);
     const std::string_view character = bytes.substr(0, length == 0 ? 1 : length);
     bytes.remove_prefix(character.size());
@@ -111,8 +136,6 @@ void JsonWriter::append_quoted(std::string_view bytes) {
     } else if (length > 1) {
       const bool ends_line = character == kLineSeparator || character == kParagraphSeparator;
       out_ += !ends_line ? character : character == kLineSeparator ? "\\u2028" : "\\u2029";
-    } else if (is_plain(character[0])) {
-      out_ += character;
     } else if (character == "\"" || character == "\\") {
       out_ += '\\';
       out_ += character;

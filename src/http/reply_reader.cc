@@ -1,5 +1,7 @@
 #include "http/reply_reader.h"
 
+#include <cstdint>
+#include <cstring>
 #include <utility>
 
 #include "base/json_writer.h"
@@ -13,8 +15,11 @@ namespace {
 constexpr size_t kStringHeadMax = 1 + kInt64TextMax + 2;
 
 bool is_utf8(std::string_view bytes) {
+  constexpr uint64_t kHighBits = 0x8080808080808080;
   while (!bytes.empty()) {
-    const size_t length = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : utf8_length(bytes);
+    uint64_t word = kHighBits;
+    if (bytes.size() >= sizeof word) std::memcpy(&word, bytes.data(), sizeof word);
+    const size_t length = (word & kHighBits) == 0 ? sizeof word : utf8_length(bytes);
     if (length == 0) return false;
     bytes.remove_prefix(length);
   }

@@ -35,6 +35,17 @@ TEST_CASE("json writer: commas stand between values, and behind no name", "[json
   CHECK(out == R"({"a":1,"b":["x",{},[],null,true],"c":false,"d":0.5,"e":7,"f":null})");
 }
 
+TEST_CASE("json writer: a byte is written the same at any place of a long text", "[json]") {
+  for (int byte = 0; byte < 256; ++byte) {
+    const std::string alone = as_json(std::string(1, static_cast<char>(byte)));
+    for (const size_t before : {1U, 7U, 8U, 15U, 16U, 33U}) {
+      const std::string plain(before, 'a');
+      REQUIRE(as_json(plain + static_cast<char>(byte) + plain) ==
+              '"' + plain + alone.substr(1, alone.size() - 2) + plain + '"');
+    }
+  }
+}
+
 TEST_CASE("json writer: any bytes are text that a page may hold", "[json]") {
   CHECK(as_json("a\"b\\c\n\x01\x7f") == R"("a\"b\\c\u000a\u0001\u007f")");
   CHECK(as_json("</script>&") == R"("\u003c/script\u003e\u0026")");
