@@ -5,7 +5,8 @@ Run by `scripts/bench following`; not a test. Each site has three nodes that log
 `scripts/bench workloads --beside`.
 
 Parts:
-  cpu       the busiest node's CPU per SET at -P 16: without a follower, with one, and in a standby
+  cpu       the busiest node's CPU per SET, with and without a pipeline: without a follower, with
+            one, and in a standby
   distant   at an 80 ms round trip: the lag at 20,000 SETs a second, and the pause of FAILOVER
 """
 
@@ -20,9 +21,11 @@ from deployments import Deployment, fill
 from support.following import catch_up, follow, full_syncs, wait_for_link
 from support.harness import QUORIS, wait_until
 from transactions import checked
-from workloads import WORKLOADS, Result, options_parser, pipelines_file, run, start_quoris
+from workloads import (WORKLOADS, Result, Workload, commands, options_parser, pipelines_file, run,
+                       start_quoris)
 
 SETS = WORKLOADS["set16"]
+SINGLE_SETS = Workload("SET", 1, lambda: commands("SET", 1))
 ROUND_TRIP_S = 0.08
 WRITES_PER_S = 20_000
 PROBE_INTERVAL_S = 0.005
@@ -35,31 +38,31 @@ class Site:
         self.nodes = cluster.nodes
         fill(Deployment(self.nodes, {self.master.port: None}))
 
-    def load(self, path, seconds, writes_per_s=0):
-        return Rounds([self.master.port], seconds, SETS.replies, "%" + path,
-                      rate=writes_per_s // SETS.replies)
+    def load(self, path, seconds, writes_per_s=0, depth=SETS.replies):
+        return Rounds([self.master.port], seconds, depth, "%" + path, rate=writes_per_s // depth)
 
 
 def cpu(stack, options):
     alone, source, standby = (Site(stack, options) for _ in range(3))
     follow(standby.master, source.master, "FORCE")
-    path = stack.enter_context(pipelines_file(SETS))
 
     def measure(loaded, measured):
         before = [node.cpu_s() for node in measured.nodes]
-        writes = checked(loaded.load(path, options.seconds).result()).rounds * SETS.replies
+        writes = checked(loaded.load(path, options.seconds, depth=depth).result()).rounds * depth
         if loaded is source:
             catch_up(standby.master, source.master)
         busiest_s = max(node.cpu_s() - start_s for node, start_s in zip(measured.nodes, before))
         return Result(busiest_s * 1e6 / writes)
 
-    plain = Series(lambda: measure(alone, alone))
-    rows = {"without a follower": plain, "with one": Series(lambda: measure(source, source)),
-            "its standby": Series(lambda: measure(source, standby))}
-    in_turn(rows.values(), options)
-    print_head("CPU per pipelined SET:", "site", "microseconds", "multiple")
-    for label, series in rows.items():
-        row(label, f"{series.median('cpu_us'):.2f}", series.over(plain, "cpu_us"))
+    for sets in (SETS, SINGLE_SETS):
+        path, depth = stack.enter_context(pipelines_file(sets)), sets.replies
+        plain = Series(lambda: measure(alone, alone))
+        rows = {"without a follower": plain, "with one": Series(lambda: measure(source, source)),
+                "its standby": Series(lambda: measure(source, standby))}
+        in_turn(rows.values(), options)
+        print_head(f"CPU per {sets.label}:", "site", "microseconds", "multiple")
+        for label, series in rows.items():
+            row(label, f"{series.median('cpu_us'):.2f}", series.over(plain, "cpu_us"))
     print(f"\nFull copies after the first: {full_syncs(source.nodes) - 1}")
 
 
