@@ -98,7 +98,8 @@ class Kills(RemoteTest):
         listed = subprocess.check_output(
             ["rclone", "lsf", "-R", "--files-only", "--use-server-modtime", "--format=tp",
              self.remote[1]], text=True)
-        kind = self.draw.choice(("/base-", "/journal-", "/users-", "index/"))
+        kind = self.draw.choice([kind for kind in ("/base-", "/journal-", "/users-", "index/")
+                                 if kind in listed])
         name = max(line for line in listed.splitlines() if kind in line).partition(";")[2]
         subprocess.run(["rclone", "deletefile", f"{self.remote[1]}/{name}"], check=False)
         print("lost", name)
