@@ -169,6 +169,7 @@ void Driver::spoil_watch(SessionId id) {
 
 void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {
   const bool is_write = writes > 0;
+  QUORIS_ASSERT(open_writes_ >= writes);
   open_writes_ -= writes;
   if (!is_write && outcome == Outcome::done) return;
   Session* const session = connections_.clients().find(id);
@@ -176,6 +177,7 @@ void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {
     if (is_write && outcome != Outcome::done) requests().fail_held(raw(id), member::Held::all);
     return;
   }
+  QUORIS_ASSERT(session->open_writes >= writes);
   session->open_writes -= writes;
   if (is_write && outcome != Outcome::done && !QUORIS_PLANTED("wait: an uncertain write counts"))
     note_unconfirmed_write(*session);

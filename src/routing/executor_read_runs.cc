@@ -3,6 +3,7 @@
 
 #include "base/field_codec.h"
 #include "routing/executor.h"
+#include "routing/pipeline/facts.h"
 #include "routing/read_runs.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"

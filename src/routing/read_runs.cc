@@ -3,34 +3,22 @@
 #include <algorithm>
 #include <utility>
 
-#include "access/user.h"
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "routing/command_order.h"
 #include "routing/driver.h"
 #include "routing/merging.h"
 #include "routing/remote_request.h"
-#include "routing/scatter_plans.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
-using member::Work;
-
 namespace {
-
-// One changed key fails a whole run, and each run takes its own round trips.
-constexpr size_t kRunKeysMax = 256;
-constexpr size_t kRunBytesMax = size_t{64} << 10;
-
-// Fewer reads behind a write go to the sequencer, so that the pipeline need not stop for them.
-constexpr size_t kReadsBehindWriteMin = 16;
 
 bool is_split_by_key(const command::Command& command) {
   return command.spec->split == command::Split::by_key;
@@ -39,13 +27,6 @@ bool is_split_by_key(const command::Command& command) {
 bool is_answered(const Response& response) { return response.outcome == member::Outcome::done; }
 
 }  // namespace
-
-bool may_join_read_run(const command::Command& command) {
-  return command.has(command::readonly) && !command.may_change_data() &&
-         !command.has(command::blocking) && command.spec->handler != nullptr &&
-         command.spec->routing != command::Routing::node_local && command.first_key == 1 &&
-         (has_one_key(command) || is_split_by_key(command)) && !needs_rules(command);
-}
 
 struct ReadRuns::Read {
   const command::Command* command = nullptr;
@@ -70,7 +51,6 @@ struct ReadRuns::Sent {
 
   SessionId session{0};
   uint64_t first = 0;
-  uint64_t began_ns = 0;
   std::vector<Part> parts;
   std::vector<Command> commands;
   std::vector<Response> replies;  // for each key
@@ -79,70 +59,21 @@ struct ReadRuns::Sent {
 ReadRuns::ReadRuns(const Parts& parts)
     : parts_(parts), recorder_(parts.runtime, parts.exec.dispatcher().reporter()) {}
 
-bool ReadRuns::serves(const Session& session) {
-  return session.read_run != nullptr && session.read_run->serves(session.next_command());
-}
-
-// --- beginning ----------------------------------------------------------------------------------
-
-std::vector<ReadRuns::Read> ReadRuns::find_reads(Session& session) const {
-  std::vector<Read> reads;
-  const resp::RequestReader& reader = session.reader();
-  size_t keys = 0;
-  size_t bytes = 0;
-  for (const auto& buffered : reader.commands().subspan(session.progress.executed)) {
-    const Arguments arguments = reader.arguments(buffered);
-    const command::Command* const command = parts_.runtime.commands().find(arguments.front());
-    if (command == nullptr || !may_join_read_run(*command) ||
-        !command->arity_fits(arguments.size()) ||
-        (session.bound_by != nullptr &&
-         !session.bound_by->check(*command, arguments).is_allowed())) {
-      break;
-    }
-    const Arguments own =
-        is_split_by_key(*command) ? split_words(*command, arguments) : arguments.subspan(1, 1);
-    keys += own.size();
-    if (keys > kRunKeysMax) break;
-    // The arguments behind the keys are repeated for each.
-    bytes += total_length(own) + own.size() * total_length(arguments.subspan(1 + own.size()));
-    if (bytes > kRunBytesMax) break;
-    reads.push_back({.command = command, .arguments = arguments, .keys = own});
-  }
-  return reads;
-}
-
-// Held reads would run at the sequencer, and so would all that a busy client sends behind them.
-bool ReadRuns::awaits_earlier_work(Session& session, size_t reads,
-                                   std::optional<PartitionIndex> only) {
-  if (session.open_writes > 0 && reads < kReadsBehindWriteMin) return false;
-  const bool follows_in_lane =
-      only && parts_.replication.requests().may_start(
-                  raw(session.id()), {.partition = *only, .order = {.is_strict = true}});
-  return !follows_in_lane && parts_.driver.pause_until(session, Work::local_data);
-}
-
-bool ReadRuns::begin(Session& session) {
+void ReadRuns::begin(Session& session, const PipelineWindow& window, size_t count) {
   const uint64_t number = session.next_command();
-  if (session.read_run != nullptr && number < session.read_run->end) return false;
-  const std::vector<Read> reads = find_reads(session);
-  if (reads.empty()) return false;
-  const DbIndex first = parts_.runtime.database_of(reads.front().keys.front());
-  const auto is_elsewhere = [&](std::string_view key) {
-    return parts_.runtime.database_of(key) != first;
-  };
-  const bool is_spread = std::ranges::any_of(
-      reads, [&](const Read& read) { return std::ranges::any_of(read.keys, is_elsewhere); });
-  const auto only = is_spread ? std::nullopt : std::optional(PartitionIndex{raw(first)});
-  // This is also false while a write of the connection is uncertain.
-  const bool is_idle = parts_.driver.may_start(session, Work::local_read);
-  if (!is_idle && awaits_earlier_work(session, reads.size(), only)) return true;
-  if (session.read_run == nullptr) session.read_run = std::make_unique<ReadRun>();
-  *session.read_run = {.first = number, .end = number + reads.size()};
-  if (!is_idle || !is_spread || reads.size() < 2) return false;
-  session.read_run->state = ReadRun::State::open;
+  QUORIS_ASSERT(!session.pipeline.is_in_run(number));
+  QUORIS_ASSERT(count <= window.size());
+  std::vector<Read> reads;
+  reads.reserve(count);
+  for (size_t i = 0; i < count; ++i) {
+    const Facts read = window[i];
+    QUORIS_ASSERT(read.allows.read_run);
+    reads.push_back({read.command, read.arguments, keys_in_read_run(read)});
+  }
+  session.pipeline.run = std::make_unique<ReadRun>(ReadRun{
+      .first = number, .end = number + count, .began_ns = parts_.exec.dispatcher().clock_ns()});
   session.awaits_barrier = true;
   send(session, reads);
-  return true;
 }
 
 // --- the two rounds -----------------------------------------------------------------------------
@@ -166,7 +97,6 @@ void ReadRuns::send(Session& session, std::span<const Read> reads) {
   const auto sent = std::make_shared<Sent>();
   sent->session = session.id();
   sent->first = session.next_command();
-  sent->began_ns = parts_.exec.dispatcher().clock_ns();
   const topology::ClusterMap& map = parts_.runtime.cluster()->map();
   std::vector<const Read*> read_of_key;
   for (const Read& read : reads) {
@@ -236,8 +166,9 @@ void ReadRuns::validate(const SentPtr& sent, Responses responses) {
 
 Session* ReadRuns::waiter_of(const Sent& sent) const {
   Session* const session = parts_.connections.clients().find(sent.session);
-  return session != nullptr && serves(*session) && session->read_run->first == sent.first ? session
-                                                                                          : nullptr;
+  const bool waits = session != nullptr && session->pipeline.is_in_run(session->next_command()) &&
+                     session->pipeline.run->first == sent.first;
+  return waits ? session : nullptr;
 }
 
 void ReadRuns::end(Sent& sent, bool is_valid) {
@@ -245,13 +176,14 @@ void ReadRuns::end(Sent& sent, bool is_valid) {
   if (session == nullptr) return;
   session->awaits_barrier = false;
   parts_.connections.clients().wake(*session);
-  ReadRun& run = *session->read_run;
-  run.state = is_valid ? ReadRun::State::answered : ReadRun::State::declined;
   if (!is_valid) {
     QUORIS_REACHED("server: a run of reads fails");
-    return;
+    return session->pipeline.run.reset();
   }
-  run.took_ns = parts_.driver.elapsed_ns(sent.began_ns);
+  ReadRun& run = *session->pipeline.run;
+  QUORIS_ASSERT(run.replies.empty());
+  QUORIS_ASSERT(sent.commands.size() == run.end - run.first);
+  run.took_ns = parts_.driver.elapsed_ns(run.began_ns);
   run.replies.reserve(sent.commands.size());
   std::span<Response> rest = sent.replies;
   for (const Sent::Command& command : sent.commands) {
@@ -266,9 +198,10 @@ void ReadRuns::end(Sent& sent, bool is_valid) {
 
 Routed ReadRuns::take(Session& session, const command::Command& command, Arguments arguments,
                       resp::ReplyWriter& reply) {
-  ReadRun& run = *session.read_run;
+  ReadRun& run = *session.pipeline.run;
+  QUORIS_ASSERT(session.next_command() - run.first < run.end - run.first);
   // A long script ends the wait of all sessions.
-  if (run.state == ReadRun::State::open) {
+  if (run.replies.empty()) {
     session.awaits_barrier = true;
     return Routed::later;
   }
@@ -286,7 +219,7 @@ Routed ReadRuns::take(Session& session, const command::Command& command, Argumen
   reply.raw(bytes);
   if (session.out().size() >= Replies::kCheckBytes)
     parts_.connections.replies().check_limit(session);
-  if (session.next_command() + 1 == run.end) session.read_run.reset();
+  if (session.next_command() + 1 == run.end) session.pipeline.run.reset();
   return Routed::away;
 }
 

@@ -8,7 +8,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,6 +16,7 @@
 #include "base/fields.h"
 #include "command/table.h"
 #include "resp/reply_writer.h"
+#include "routing/pipeline/window.h"
 #include "routing/plan_recorder.h"
 #include "server/exec/command_router.h"
 
@@ -44,9 +44,6 @@ struct ReadRunAnswer {
       kFields{};
 };
 
-// Returns true if the command reads one key, its first argument, or can be split into such reads.
-[[nodiscard]] bool may_join_read_run(const command::Command& command);
-
 class ReadRuns {
  public:
   using Arguments = std::span<const std::string_view>;
@@ -61,16 +58,14 @@ class ReadRuns {
 
   explicit ReadRuns(const Parts& parts);
 
-  // Returns true if a run has the session's next command, or is about to.
-  [[nodiscard]] static bool serves(const Session& session);
-
-  // Writes the reply of the session's next command, or pauses the session. REQUIRES: serves().
+  // Writes the reply of the session's next command, or pauses the session.
+  // REQUIRES: PipelineState::is_in_run().
   [[nodiscard]] Routed take(Session& session, const command::Command& command, Arguments arguments,
                             resp::ReplyWriter& reply);
 
-  // Pauses the session and returns true if its next command begins a run, or will once the earlier
-  // work has ended. REQUIRES: the session may batch its reads if it has no open work.
-  [[nodiscard]] bool begin(Session& session);
+  // Pauses the session, and sends the first `count` commands of the window as a run.
+  // REQUIRES: the planner has chosen this step.
+  void begin(Session& session, const PipelineWindow& window, size_t count);
 
   // Counts the reads that were answered from a run.
   [[nodiscard]] uint64_t reads() const { return reads_; }
@@ -81,9 +76,6 @@ class ReadRuns {
   // Shared by the callbacks of both rounds.
   using SentPtr = std::shared_ptr<Sent>;
 
-  [[nodiscard]] std::vector<Read> find_reads(Session& session) const;
-  [[nodiscard]] bool awaits_earlier_work(Session& session, size_t reads,
-                                         std::optional<PartitionIndex> only);
   void send(Session& session, std::span<const Read> reads);
   void validate(const SentPtr& sent, Responses responses);
   void end(Sent& sent, bool is_valid);

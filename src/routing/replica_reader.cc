@@ -13,7 +13,8 @@
 #include "command/errors.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
-#include "routing/read_runs.h"
+#include "routing/pipeline/limits.h"
+#include "routing/pipeline/session_window.h"
 #include "routing/remote_request.h"
 #include "routing/tracing/tracer.h"
 #include "server/connection/connections.h"
@@ -33,52 +34,21 @@ namespace {
 // With this many waiting connections, a pipeline waits until all of its first reads can run. It
 // would otherwise be paused again halfway, and need another write for its replies.
 constexpr size_t kBusyFromWaiters = 8;
-constexpr size_t kReadsAheadMax = 16;
-
-// Returns true if replicas with equal data could give replies that don't fit together: SCAN
-// cursors, times and encodings, or the orders of HKEYS and HVALS. TOUCH is meant for the primary's
-// clocks.
-bool depends_on_node(const command::Command& command) {
-  const std::string_view name = command.full_name;
-  return std::ranges::count(command.spec->tips, "nondeterministic_output") != 0 ||
-         name == "hkeys" || name == "hvals" || name == "touch" || name == "memory|usage";
-}
 
 // Returns a partition that has yet to confirm the round, if one of the local reads right behind the
 // session's next command needs it.
-template <class Predicate>
 std::optional<PartitionIndex> unconfirmed_partition(const ReplicaReader::Parts& parts,
-                                                    Session& session, uint64_t round,
-                                                    const Predicate& is_local) {
+                                                    Session& session, uint64_t round) {
   const member::Requests& requests = parts.replication.requests();
-  const resp::RequestReader& reader = session.reader();
-  const auto buffered = reader.commands().subspan(session.progress.executed);
-  for (size_t i = 1; i < std::min(buffered.size(), kReadsAheadMax); ++i) {
-    const std::span<const std::string_view> arguments = reader.arguments(buffered[i]);
-    const command::Command* const command = parts.runtime.commands().find(arguments.front());
-    if (command == nullptr || !is_local(*command)) break;
-    if (command->first_key != 1 || arguments.size() < 2) break;
-    const PartitionIndex partition{raw(parts.runtime.database_of(arguments[1]))};
+  const PipelineWindow window = window_of(parts.facts, parts.runtime, session, {});
+  for (size_t i = 1; i < std::min(window.size(), pipeline_limits::kReadsAheadMax); ++i) {
+    const Facts next = window[i];
+    if (!next.allows.local_read || next.command->first_key != 1 || next.arguments.size() < 2) break;
+    const PartitionIndex partition = window.partition_of(next.arguments[1]);
     if (requests.read_role(partition) == ReadRole::none) break;
     if (requests.is_barrier_pending(partition, round)) return partition;
   }
   return std::nullopt;
-}
-
-// Returns true if this node lacks a replica for one of the reads right behind the next command.
-bool has_remote_read_ahead(const ReplicaReader::Parts& parts, Session& session) {
-  const topology::ClusterMap& map = parts.runtime.cluster()->map();
-  if (map.members.size() <= map.replication_in_force) return false;
-  const resp::RequestReader& reader = session.reader();
-  const auto buffered = reader.commands().subspan(session.progress.executed);
-  for (size_t i = 1; i < std::min(buffered.size(), kReadsAheadMax); ++i) {
-    const std::span<const std::string_view> arguments = reader.arguments(buffered[i]);
-    const command::Command* const command = parts.runtime.commands().find(arguments.front());
-    if (command == nullptr || !may_join_read_run(*command) || arguments.size() < 2) break;
-    const PartitionIndex partition{raw(parts.runtime.database_of(arguments[1]))};
-    if (parts.replication.requests().read_role(partition) == ReadRole::none) return true;
-  }
-  return false;
 }
 
 // Returns true if reads behind the session's next command must not show an older state than it.
@@ -94,30 +64,9 @@ bool is_lone_read_at_only_primary(const ReplicaReader::Parts& parts, Session& se
          parts.replication.requests().read_role(PartitionIndex{0}) == ReadRole::primary;
 }
 
-void drop_barriers(Session& session) {
-  if (session.read_barriers == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
-    return;
-  session.read_barriers->clear(session.input_end());
-}
-
 }  // namespace
 
 // --- which reads --------------------------------------------------------------------------------
-
-bool ReplicaReader::is_suitable(const command::Command& command) {
-  if (command.index >= is_suitable_.size()) [[unlikely]]
-    is_suitable_.resize(command.index + 1);
-  std::optional<bool>& known = is_suitable_[command.index];
-  if (!known) [[unlikely]] {
-    const command::CommandSpec& spec = *command.spec;
-    known = command.has(command::readonly) && !command.may_change_data() &&
-            !command.has(command::noscript) && spec.handler != nullptr &&
-            command::takes_keys(command) && !reads_unnamed_keys(command) &&
-            !depends_on_node(command);
-    if (uses_indexes(command)) known = !command.may_change_data();
-  }
-  return *known;
-}
 
 bool ReplicaReader::is_suitable(const Session& session) const {
   // Only the primary sends invalidations, compares replicas, or knows how far REPLICAOF has got.
@@ -127,7 +76,7 @@ bool ReplicaReader::is_suitable(const Session& session) const {
 }
 
 bool ReplicaReader::prefetch(const command::Command& command, PartitionIndex partition) {
-  return parts_.runtime.values().replica_reads && is_suitable(command) &&
+  return parts_.runtime.values().replica_reads && parts_.facts.allows(command).local_read &&
          parts_.replication.requests().prefetch_read(partition);
 }
 
@@ -164,20 +113,30 @@ bool ReplicaReader::find_keys(const command::Command& command, Arguments argumen
 // --- barriers -----------------------------------------------------------------------------------
 
 bool ReplicaReader::has_barrier(Session& session) {
-  return session.read_barriers != nullptr &&
-         session.read_barriers->find(session.next_command()) != nullptr;
+  return session.pipeline.barriers != nullptr &&
+         session.pipeline.barriers->find(session.next_command()) != nullptr;
+}
+
+void ReplicaReader::drop_barriers(Session& session) {
+  if (session.pipeline.barriers == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
+    return;
+  session.pipeline.barriers->clear(session.input_end());
 }
 
 // Later reads must follow what a transaction or a plan has seen, in any partition.
 void ReplicaReader::after_route(Session& session, const command::Command& command, Route route) {
-  if (session.read_barriers == nullptr) return;
+  if (session.pipeline.barriers == nullptr) return;
   switch (route) {
+    case Route::segment:
     case Route::in_place:
+    case Route::bundle:
     case Route::primary:
       // These may become transactions.
       if (command.spec->group == command::CommandGroup::scripting || session.strict_order)
         drop_barriers(session);
       return;
+    case Route::pause:
+    case Route::read_run:
     case Route::sequencer:
     case Route::blocking:
     case Route::split:
@@ -189,6 +148,7 @@ void ReplicaReader::after_route(Session& session, const command::Command& comman
     case Route::cut_off:
     case Route::cross_slot:
     case Route::moved:
+    case Route::no_debugger:
       return;
   }
 }
@@ -207,21 +167,33 @@ void ReplicaReader::on_fork() {
   }
 }
 
-ReplicaRead ReplicaReader::check(Session& session, const command::Command& command,
-                                 Arguments arguments, PlannedKey key) {
-  if (is_lone_read_at_only_primary(parts_, session)) return ReplicaRead::declined;
-  if (!parts_.runtime.values().replica_reads || !is_suitable(command) || !is_suitable(session) ||
-      may_block(command, arguments) || !find_keys(command, arguments, key)) {
-    return ReplicaRead::declined;
+LocalKeys ReplicaReader::find(Session& session, const Facts& read) {
+  const command::Command& command = *read.command;
+  if (is_lone_read_at_only_primary(parts_, session) || !parts_.runtime.values().replica_reads ||
+      !is_suitable(session) || may_block(command, read.arguments) ||
+      !find_keys(command, read.arguments, read.key)) {
+    return {};
   }
   // A primary answers the other levels without a round trip.
-  if (is_led_here_ && session.consistency.read != Level::quorum) return ReplicaRead::declined;
-  if (session.read_barriers == nullptr) session.read_barriers = std::make_unique<ReadBarriers>();
+  if (is_led_here_ && session.consistency.read != Level::quorum) return {};
+  if (session.pipeline.barriers == nullptr) session.pipeline.barriers = std::make_unique<ReadBarriers>();
   const uint64_t number = session.next_command();
-  const ReadBarriers::Entry* entry = session.read_barriers->find(number);
-  if (entry == nullptr && !is_worth_a_barrier(session)) return ReplicaRead::declined;
+  barrier_ = session.pipeline.barriers->find(number);
+  if (barrier_ != nullptr) return {.are_readable = true, .has_barrier = true};
+  const topology::ClusterMap& map = parts_.runtime.cluster()->map();
+  // A busy client would always have commands that wait, and so delay its dismissal.
+  return {.are_readable = !session.is_dismissed,
+          .is_split = is_split_,
+          .is_led_here = is_led_here_,
+          .was_held = session.pipeline.barriers->was_held(number),
+          .has_all_partitions = map.members.size() <= map.replication_in_force};
+}
+
+ReplicaRead ReplicaReader::check(Session& session, const command::Command& command) {
+  const uint64_t number = session.next_command();
+  const ReadBarriers::Entry* const entry = std::exchange(barrier_, nullptr);
   const auto only = is_split_ ? std::nullopt : std::optional(keys_.front().partition);
-  if (session.strict_order && session.read_barriers->may_go_back(number, only) &&
+  if (session.strict_order && session.pipeline.barriers->may_go_back(number, only) &&
       !QUORIS_PLANTED("reads: a strict read ignores a newer read before it")) {
     QUORIS_REACHED("server: a strict read follows a newer one");
     return ReplicaRead::declined;
@@ -265,64 +237,25 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
 
 void ReplicaReader::await_barrier(Session& session) {
   if (!has_barrier(session)) open_barrier(session);
-  const ReadBarriers::Entry* const entry = session.read_barriers->find(session.next_command());
+  const ReadBarriers::Entry* const entry = session.pipeline.barriers->find(session.next_command());
   QUORIS_ASSERT(entry != nullptr);
   session.awaits_barrier = true;
   waiters_.push_back(
       {.session = session.id(), .partition = pending_, .round = entry->barrier.round});
 }
 
-// A barrier delays the connection's later commands by a round trip, which a request does not.
-bool ReplicaReader::is_worth_a_barrier(Session& session) const {
-  // A busy client would always have commands that wait, and so delay its dismissal.
-  if (session.is_dismissed) return false;
-  // A run would follow the barrier, and can take the local reads too.
-  if (session.strict_order && has_remote_read_ahead(parts_, session)) return false;
-  if (is_split_) return true;  // as requests, its parts would hold the connection too
-  const uint64_t number = session.next_command();
-  // Otherwise each read between the transactions of a pipeline would add a round trip.
-  if (session.read_barriers->was_held(number)) return false;
-  // At the primary, one request costs the same round trip as a barrier.
-  if (session.input_end() == number + 1) return !is_led_here_;
-  // In one partition, all reads behind a write become requests anyway.
-  if (parts_.runtime.partitions() > 1 || !has_buffered_write(session)) return true;
-  drop_barriers(session);
-  return false;
-}
-
-bool ReplicaReader::has_buffered_write(Session& session) const {
-  const resp::RequestReader& reader = session.reader();
-  const auto writes = [&](const resp::RequestReader::Command& buffered) {
-    const command::Command* const command =
-        parts_.runtime.commands().find(reader.arguments(buffered).front());
-    return command != nullptr && command->may_change_data();
-  };
-  return std::ranges::any_of(reader.commands().subspan(session.progress.executed), writes);
-}
-
 void ReplicaReader::open_barrier(Session& session) {
   const uint64_t ahead = QUORIS_PLANTED("reads: a barrier covers later input") ? 1 : 0;
   member::Requests& requests = parts_.replication.requests();
   if (leads_strict_reads(parts_, session)) static_cast<void>(requests.mark_changes());
-  session.read_barriers->add({.barrier = requests.open_barrier(),
+  session.pipeline.barriers->add({.barrier = requests.open_barrier(),
                               .end = session.input_end() + ahead,
                               .began_ns = parts_.runtime.turn_began_ns()});
 }
 
 void ReplicaReader::cover_input(Session& session) {
   if (session.is_dismissed) return;
-  if (session.read_barriers->has_room_for(session.input_end())) open_barrier(session);
-}
-
-bool ReplicaReader::look_ahead(Session& session, Arguments arguments) {
-  Planned next{.session = &session, .arguments = arguments};
-  parts_.exec.dispatcher().plan(next);
-  if (next.command == nullptr || !next.command->arity_fits(arguments.size()) ||
-      check(session, *next.command, arguments, next.key) != ReplicaRead::waits) {
-    return false;
-  }
-  await_barrier(session);
-  return true;
+  if (session.pipeline.barriers->has_room_for(session.input_end())) open_barrier(session);
 }
 
 bool ReplicaReader::has_work() const {
@@ -339,7 +272,6 @@ void ReplicaReader::wake_sessions() {
   const auto is_pending = [&](const Waiter& waiter) {
     return requests.is_barrier_pending(waiter.partition, waiter.round);
   };
-  const auto is_local = [this](const command::Command& command) { return is_suitable(command); };
   // Waiters are nearly in the order of their rounds, so this finds the oldest incomplete round.
   const auto oldest = std::ranges::find_if(waiters_, is_pending);
   const bool is_busy = QUORIS_LIMIT("server: an idle node groups replies",
@@ -350,7 +282,7 @@ void ReplicaReader::wake_sessions() {
     Session* const session = clients.find(waiter.session);
     if (session == nullptr) continue;
     waiter.partition =
-        unconfirmed_partition(parts_, *session, waiter.round, is_local).value_or(waiter.partition);
+        unconfirmed_partition(parts_, *session, waiter.round).value_or(waiter.partition);
   }
   const size_t woken = std::erase_if(waiters_, [&](const Waiter& waiter) {
     if (is_pending(waiter)) return false;
@@ -366,9 +298,8 @@ void ReplicaReader::wake_sessions() {
 
 // --- running ------------------------------------------------------------------------------------
 
-ReplicaRead ReplicaReader::prepare(Session& session, const command::Command& command,
-                                   Arguments arguments, PlannedKey key) {
-  const ReplicaRead state = check(session, command, arguments, key);
+ReplicaRead ReplicaReader::prepare(Session& session, const command::Command& command) {
+  const ReplicaRead state = check(session, command);
   return state == ReplicaRead::ready && !look_up_keys(session.db) ? ReplicaRead::declined : state;
 }
 
@@ -384,7 +315,7 @@ void ReplicaReader::read(Session& session, const command::Command& command, Argu
   if (!is_split_ && leads_strict_reads(parts_, session) &&
       parts_.replication.requests().has_changed(
           names_.empty() ? Arguments(&keys_.front().name, 1) : names_, barrier_mark_)) {
-    session.read_barriers->note_newer(keys_.front().partition, session.input_end());
+    session.pipeline.barriers->note_newer(keys_.front().partition, session.input_end());
   }
   run(session, command, arguments, key, reply);
   if (constexpr size_t kKeptKeysMax = 16'384; arguments.size() > kKeptKeysMax) [[unlikely]] {

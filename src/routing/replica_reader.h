@@ -5,8 +5,8 @@
 // opened, and all barriers of an event loop turn share one message per peer. A read that is
 // declined becomes a request to the primary, like a write.
 //
-// This class chooses the commands and alone opens and drops barriers. The data path decides what
-// is safe (member::Requests::check_read()). docs/internals/reads.md, "Local reads".
+// This class alone opens and drops barriers. The planner decides which reads are worth one, and the
+// data path what is safe (member::Requests::check_read()). docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@
 #include "base/table_sizes.h"
 #include "command/table.h"
 #include "resp/reply_writer.h"
-#include "routing/route.h"
+#include "routing/pipeline/planner.h"
 #include "server/connection/read_barriers.h"
 #include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
@@ -56,6 +56,7 @@ class ReplicaReader {
     member::Replication& replication;
     Driver& driver;
     Tracer& tracer;
+    const FactTable& facts;
   };
 
   // A reply that waits for a commit. Its connection is paused, so each has at most one.
@@ -69,10 +70,13 @@ class ReplicaReader {
 
   explicit ReplicaReader(const Parts& parts) : parts_(parts) {}
 
-  // Says whether the session's next command can run here. REQUIRES: the keys are in one slot, or
-  // the command may be split.
-  [[nodiscard]] ReplicaRead prepare(Session& session, const command::Command& command,
-                                    Arguments arguments, PlannedKey key);
+  // Finds the keys of the session's next command among this node's replicas.
+  // REQUIRES: the command's row allows local reads.
+  [[nodiscard]] LocalKeys find(Session& session, const Facts& read);
+  // Says whether that command can run here. REQUIRES: find() has just found its keys readable.
+  [[nodiscard]] ReplicaRead prepare(Session& session, const command::Command& command);
+  // Like prepare(), but doesn't look at the keys' values. So read() may not follow.
+  [[nodiscard]] ReplicaRead check(Session& session, const command::Command& command);
   // Runs the command. REQUIRES: prepare() has just returned `ready`.
   void read(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
             resp::ReplyWriter& reply);
@@ -84,12 +88,11 @@ class ReplicaReader {
   [[nodiscard]] Held& hold(PartitionIndex partition, AskedAt asked, uint64_t began_ns);
   void count_read(AskedAt asked, uint64_t took_ns);
 
-  // Pauses the session and returns true if the command would have to wait. Doesn't run the command.
-  bool look_ahead(Session& session, Arguments arguments);
-
   // Returns true if a barrier covers the session's next command.
   [[nodiscard]] static bool has_barrier(Session& session);
 
+  // Makes the session's buffered reads wait for a new barrier, or go to their primaries.
+  static void drop_barriers(Session& session);
   // These drop the barriers that later reads must not use: after a data command, after any other
   // command, and after the split.
   static void after_route(Session& session, const command::Command& command, Route route);
@@ -135,16 +138,10 @@ class ReplicaReader {
 
   class HeldPlan;
 
-  [[nodiscard]] bool is_suitable(const command::Command& command);
   [[nodiscard]] bool is_suitable(const Session& session) const;
   // Fills `keys_`. Returns false if a key has no local replica that can be read.
   [[nodiscard]] bool find_keys(const command::Command& command, Arguments arguments,
                                PlannedKey key);
-  // Like prepare(), but doesn't look at the keys' values.
-  [[nodiscard]] ReplicaRead check(Session& session, const command::Command& command,
-                                  Arguments arguments, PlannedKey key);
-  [[nodiscard]] bool is_worth_a_barrier(Session& session) const;
-  [[nodiscard]] bool has_buffered_write(Session& session) const;
   void open_barrier(Session& session);
   // Returns false if a key or one of its fields is about to expire, which only the primary decides.
   [[nodiscard]] bool look_up_keys(DbIndex database);
@@ -155,7 +152,6 @@ class ReplicaReader {
   void release_held();
 
   Parts parts_;
-  std::vector<std::optional<bool>> is_suitable_;  // by Command::index
   std::vector<Waiter> waiters_;
   std::list<Held> held_;
   uint64_t seen_events_ = 0;
@@ -165,6 +161,7 @@ class ReplicaReader {
   std::vector<Key> keys_;
   std::vector<DbIndex> keyspaces_;
   std::vector<std::string_view> names_;  // if several keys are in one partition
+  const ReadBarriers::Entry* barrier_ = nullptr;  // covers the command; valid only until check()
   PartitionIndex pending_{0};            // has yet to confirm the barrier
   uint64_t barrier_began_ns_ = 0;
   uint64_t barrier_mark_ = 0;

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "access/user.h"
+#include "base/assert.h"
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "base/text.h"
@@ -16,6 +18,7 @@
 #include "routing/interleaved_reads.h"
 #include "routing/large_swap.h"
 #include "routing/messages/message_plan.h"
+#include "routing/pipeline/session_window.h"
 #include "routing/remote_request.h"
 #include "routing/scatter_plans.h"
 #include "routing/search/drop_plan.h"
@@ -56,40 +59,6 @@ bool is_keyless_write(const command::Command& command) {
          command.may_change_data();
 }
 
-bool are_in_one_slot(const KeyLayout& layout, std::span<const command::FoundKey> keys,
-                     Router::Arguments arguments) {
-  if (keys.empty()) return true;
-  const Slot slot = layout.slot_of(arguments[keys.front().position]);
-  return std::ranges::all_of(keys, [&](const command::FoundKey& key) {
-    return layout.slot_of(arguments[key.position]) == slot;
-  });
-}
-
-// Returns the spread and the first slot of a command that may have several keys or none.
-KeyPlacement locate_keys(const KeyLayout& layout, const command::Command& command,
-                         Router::Arguments arguments) {
-  if (command.spec->split == command::Split::by_key) {
-    const Router::Arguments words = split_words(command, arguments);
-    const auto step = static_cast<size_t>(command.key_step);
-    if (words.size() % step != 0) return {.spread = KeySpread::malformed};
-    const Slot slot = layout.slot_of(words.front());
-    for (size_t i = step; i < words.size(); i += step) {
-      if (layout.slot_of(words[i]) != slot)
-        return {.spread = KeySpread::several_slots, .slot = slot};
-    }
-    return {.spread = words.size() == step ? KeySpread::one_key : KeySpread::one_slot,
-            .slot = slot};
-  }
-  const auto keys = command::find_keys(command, arguments);
-  if (!keys) return {.spread = KeySpread::malformed};
-  if (keys->empty()) return {.spread = KeySpread::no_keys};
-  const Slot slot = layout.slot_of(arguments[keys->front().position]);
-  if (!are_in_one_slot(layout, *keys, arguments))
-    return {.spread = KeySpread::several_slots, .slot = slot};
-  const bool stays = patterns_stay_in(slot, command, arguments);
-  return {.spread = stays ? KeySpread::one_slot : KeySpread::patterns, .slot = slot};
-}
-
 // The definitions are in partition 0, and no client is redirected there. Dropping an index may
 // delete documents in all partitions. A query runs in slices, and so never in place.
 KeyPlacement place_search(const member::Replication& replication, const command::Command& command) {
@@ -103,23 +72,82 @@ KeyPlacement place_search(const member::Replication& replication, const command:
           .is_sequenced = replication.partitions() > 1 && drops_index(command)};
 }
 
+void remember_step(Session& session, const PipelineStep& step) {
+  if (step.skips_barriers) ReplicaReader::drop_barriers(session);
+  if (step.examined_reads > 0)
+    session.pipeline.runs_from = session.next_command() + step.examined_reads;
+}
+
 }  // namespace
 
 class Router::Probe final : public RouteProbe {
  public:
-  Probe(Router& router, const Call& call) : router_(router), call_(call) {}
+  // With `is_early`, the command has yet to pass the dispatcher, so no answer prepares its run.
+  Probe(Router& router, const Call& call, bool is_early = false)
+      : router_(router), call_(call), is_early_(is_early) {}
 
   [[nodiscard]] bool can_skip_primary() const override {
-    return router_.hinted_handoff_.prepare(call_.session, call_.command, call_.arguments);
+    return !is_early_ &&
+           router_.hinted_handoff_.prepare(call_.session, call_.command, call_.arguments);
+  }
+
+  [[nodiscard]] LocalKeys local_keys() const override {
+    return router_.reader_.find(call_.session,
+                                router_.facts_.of(call_.command, call_.arguments, call_.key));
   }
 
   [[nodiscard]] ReplicaRead replica_read() const override {
-    return router_.reader_.prepare(call_.session, call_.command, call_.arguments, call_.key);
+    return is_early_ ? router_.reader_.check(call_.session, call_.command)
+                     : router_.reader_.prepare(call_.session, call_.command);
+  }
+
+  [[nodiscard]] bool has_replica(PartitionIndex partition) const override {
+    return requests().read_role(partition) != member::ReadRole::none;
+  }
+
+  [[nodiscard]] bool finds_data(PartitionIndex partition) const override {
+    return router_.in_place_.finds_data(call_, partition);
+  }
+
+  [[nodiscard]] GroupingConditions conditions() const override {
+    const Session& session = call_.session;
+    const Runtime& runtime = router_.runtime_;
+    const uint64_t number = session.next_command();
+    return {
+        .room = router_.shared_.backpressure().room_for(session),
+        .has_open_writes = session.open_writes > 0,
+        .is_nested = router_.storage_.outbox().is_open() || router_.shared_.tracer().is_between(),
+        .is_slots_client = runtime.client_mode(session.port) == ClusterClientMode::slots,
+        .is_tracking = session.tracking() != nullptr && session.tracking()->is_on,
+        .is_dismissed = session.is_dismissed,
+        .is_rate_limited = router_.exec_.rights().rates().holds_for(session),
+        .may_batch_reads = router_.has_transactions(session) &&
+                           runtime.values().atomic_multi_key_commands != AtomicCommands::yes &&
+                           requests().may_batch_reads(),
+        .avoids_runs = number < session.pipeline.runs_from,
+        .avoids_bundles = number < session.pipeline.bundles_from,
+        .is_contended = number < session.pipeline.contended_until};
+  }
+
+  [[nodiscard]] bool is_allowed(const Facts& facts) const override {
+    const access::User* const user = call_.session.bound_by;
+    return user == nullptr || user->check(*facts.command, facts.arguments).is_allowed();
+  }
+
+  [[nodiscard]] bool may_start(const member::OrderedWork& work) const override {
+    return requests().may_start(raw(call_.session.id()), work);
+  }
+
+  [[nodiscard]] bool is_behind_request(PartitionIndex partition) const override {
+    return requests().is_behind_request(partition, raw(call_.session.id()));
   }
 
  private:
+  [[nodiscard]] member::Requests& requests() const { return router_.replication_.requests(); }
+
   Router& router_;
   const Call& call_;
+  bool is_early_;
 };
 
 Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
@@ -130,13 +158,14 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       exec_(exec),
       replication_(replication),
       shared_(shared),
+      facts_(runtime.commands()),
       driver_(runtime, connections, exec, shared),
-      bundles_({runtime, storage, connections, exec, driver_, shared}),
+      bundles_({runtime, storage, connections, exec, driver_, shared, facts_}),
       waits_(runtime, connections, exec, shared, *this),
       hinted_handoff_(runtime, storage, driver_, exec, replication),
-      reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}),
+      reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer(), facts_}),
       read_runs_({runtime, connections, exec, replication, driver_}),
-      in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared},
+      in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared, facts_},
                 [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
                   return request_of(call.session, work, call.command, call.arguments);
                 }) {}
@@ -164,10 +193,7 @@ bool Router::holds_back(Session& session, const command::Command* command) {
     return false;
   // Split reads may follow each other.
   if (work == Work::command && !session.in_multi()) {
-    const bool has_keys = command->spec->split == command::Split::by_key;
-    const Route widest =
-        choose_route(*command, policy_of(session, *command),
-                     {.spread = has_keys ? KeySpread::several_slots : KeySpread::no_keys});
+    const Route widest = widest_route(*command, policy_of(session, *command));
     if (widest != Route::sequencer && may_batch(session, *command)) return false;
     if (widest == Route::snapshot) work = Work::split_read;
   }
@@ -191,22 +217,22 @@ Routed Router::route_message(Session& session, const command::Command& command,
 
 // --- the steps of route(), inlined because every data command takes them ------------------------
 
-// These shortcuts skip choose_route(), so the simulator checks that it agrees. Neither a hint nor a
-// local read may overtake the segment or bundle, which makes the default probe the right one.
+// A command that joins a step is not planned, so the simulator checks that it would have had a route
+// to the same primary.
 [[gnu::always_inline]] inline bool Router::append(const Call& call) {
   if (segments().is_growing() && in_place_.accepts(call)) {
     const Route chosen = FaultPoints::installed != nullptr ? expected_route(call) : Route::in_place;
     if (in_place_.append(call)) {
-      QUORIS_INVARIANT(chosen == Route::in_place || chosen == Route::blocking);
+      QUORIS_INVARIANT(runs_in_place(chosen) || chosen == Route::blocking);
       return true;
     }
   }
-  if (!bundles_.is_growing() || !bundles_.append(call.command, call.arguments, call.key))
+  if (!bundles_.is_growing() || !bundles_.append(facts_.of(call.command, call.arguments, call.key)))
     return false;
   if (FaultPoints::installed != nullptr) [[unlikely]] {
     // A primary may send a bundle to itself.
     const Route chosen = expected_route(call);
-    QUORIS_INVARIANT(chosen == Route::primary || chosen == Route::in_place);
+    QUORIS_INVARIANT(chosen == Route::primary || runs_in_place(chosen));
   }
   return true;
 }
@@ -229,55 +255,89 @@ Routed Router::route_message(Session& session, const command::Command& command,
          refuse_cross_slot(runtime_.key_layout(), session, command, call.arguments, reply);
 }
 
-[[gnu::always_inline]] inline Router::Choice Router::choose(const Call& call,
-                                                            const RouteProbe& probe) {
-  Choice choice{.policy = policy_of(call.session, call.command)};
-  choice.placement =
-      placement_of(call.session, choice.policy, call.command, call.arguments, call.key);
-  choice.route = choose_route(call.command, choice.policy, choice.placement, probe);
-  return choice;
+[[gnu::always_inline]] inline Situation Router::situation_of(const Call& call) {
+  Session& session = call.session;
+  Situation situation{.policy = policy_of(session, call.command),
+                      .has_plain_replies = may_have_segments(session),
+                      .has_open_slots = session.open_slots() > 0,
+                      .has_journal = storage_.outbox().text() != nullptr};
+  situation.placement =
+      placement_of(session, situation.policy, call.command, call.arguments, call.key);
+  return situation;
 }
 
-Route Router::expected_route(const Call& call) { return choose(call, RouteProbe()).route; }
+PipelineWindow Router::window_of(const Call& call) const {
+  return server::window_of(facts_, runtime_, call.session,
+                           facts_.of(call.command, call.arguments, call.key));
+}
 
-[[gnu::always_inline]] inline Route Router::run(const Choice& choice, const Call& call,
-                                                resp::ReplyWriter& reply) {
+// Neither a hint nor a local read may overtake a growing step, so the default probe is the right one.
+Route Router::expected_route(const Call& call) {
+  return next_step(window_of(call), situation_of(call)).route;
+}
+
+bool Router::begin_wait(const PipelineStep& step, const PipelineWindow& window, Session& session) {
+  QUORIS_ASSERT(stays_in_input(step.route));
+  if (step.route == Route::pause) return driver_.pause_until(session, Work::local_data);
+  if (step.route == Route::barrier) {
+    reader_.await_barrier(session);
+  } else {
+    read_runs_.begin(session, window, step.count);
+  }
+  return true;
+}
+
+[[gnu::always_inline]] inline bool Router::run(const PipelineStep& step, const Situation& situation,
+                                               const Call& call, resp::ReplyWriter& reply) {
   Session& session = call.session;
   const command::Command& command = call.command;
   const Arguments arguments = call.arguments;
-  const PlannedKey key = call.key;
-  const Route route = choice.route;
-  const PartitionIndex partition = choice.placement.partition;
+  const Route route = step.route;
   if (uses_indexes(command) && run_search(route, call)) [[unlikely]]
-    return route;
+    return true;
   switch (route) {
     case Route::hint:
       hinted_handoff_.run(session, command, arguments, reply);
-      break;
+      return true;
     case Route::local_replica:
-      reader_.read(session, command, arguments, key, reply);
-      break;
-    case Route::barrier:
-      reader_.await_barrier(session);
-      break;
+      reader_.read(session, command, arguments, call.key, reply);
+      return true;
+    case Route::segment:
     case Route::in_place:
+      return run_in_place(situation.placement.partition, call, reply);
+    case Route::bundle:
+      return bundles_.begin(session, facts_.of(command, arguments, call.key), step);
     case Route::primary:
-      return send_whole(route, partition, session, command, arguments, key, reply);
     case Route::sequencer:
-      return send_whole(route, sequencer(), session, command, arguments, key, reply);
+      forward(route == Route::primary ? situation.placement.partition : sequencer(), call);
+      return true;
     case Route::blocking:
-      return run_blocking(choice, call, reply);
+      run_blocking(situation, call);
+      return true;
     case Route::split:
     case Route::snapshot:
       scatter(route, session, command, arguments);
-      break;
-    case Route::cut_off:
-    case Route::cross_slot:
-    case Route::moved:
-      write_error(route, choice.placement, session, command, reply);
-      break;
+      return true;
+    default:
+      write_error(route, situation.placement, session, command, reply);
+      return true;
   }
-  return route;
+}
+
+[[gnu::always_inline]] inline Route Router::take_step(const Call& call, resp::ReplyWriter& reply) {
+  Session& session = call.session;
+  const PipelineWindow window = window_of(call);
+  const Probe probe(*this, call);
+  // The planner never returns a declined route, and its last choice can't be declined.
+  for (Situation situation = situation_of(call);;) {
+    const PipelineStep step = next_step(window, situation, probe);
+    remember_step(session, step);
+    if (stays_in_input(step.route) ? begin_wait(step, window, session)
+                                   : run(step, situation, call, reply)) {
+      return step.route;
+    }
+    situation.decline(step.route);
+  }
 }
 
 Routed Router::route(Session& session, const command::Command& command, Arguments arguments,
@@ -296,40 +356,20 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (command.spec->routing == command::Routing::node_local) return Routed::here;
 
   if (refuse(call, reply)) return Routed::away;
-  if (session.read_run != nullptr && ReadRuns::serves(session)) [[unlikely]]
+  if (session.pipeline.is_in_run(session.next_command())) [[unlikely]]
     return read_runs_.take(session, command, arguments, reply);
-  const Choice choice = choose(call, Probe(*this, call));
-  if (session.strict_order && may_begin_read_run(choice, call) && read_runs_.begin(session)) {
-    ReplicaReader::after_route(session, command, Route::snapshot);
+  const Route route = take_step(call, reply);
+  ReplicaReader::after_route(session, command, route);
+  if (stays_in_input(route)) {
+    QUORIS_ASSERT(session.is_waiting());
     return Routed::later;
   }
-  const Route route = run(choice, call, reply);
-
-  if (route == Route::barrier) return Routed::later;
-  ReplicaReader::after_route(session, command, route);
   note_route(route, session, command, arguments);
   return Routed::away;
 }
 
-bool Router::may_begin_read_run(const Choice& choice, const Call& call) {
-  Session& session = call.session;
-  const Route route = choice.route;
-  if (route < Route::in_place || route >= Route::cut_off || !may_join_read_run(call.command) ||
-      (session.open_slots() == 0 && session.input_end() == session.next_command() + 1)) {
-    return false;
-  }
-  const Level level = session.consistency.read;
-  const bool is_tracking = session.tracking() != nullptr && session.tracking()->is_on;
-  // A command inside another one can't wait, and a rate limit must precede the reads.
-  return (level == Level::quorum || level == Level::strong) && has_transactions(session) &&
-         runtime_.values().atomic_multi_key_commands != AtomicCommands::yes && !is_tracking &&
-         !session.is_dismissed && !session.policy.has_fixed_routes &&
-         !storage_.outbox().is_open() && !shared_.tracer().is_between() &&
-         !exec_.rights().rates().holds_for(session) && replication_.requests().may_batch_reads();
-}
-
 bool Router::run_search(Route route, const Call& call) {
-  if (route == Route::barrier || route == Route::cut_off) return false;
+  if (route == Route::cut_off) return false;
   Session& session = call.session;
   if (is_index_query(call.command)) {
     shared_.search_service().start_query(session, call.command, call.arguments,
@@ -357,40 +397,45 @@ Routed Router::route_other(Session& session, const command::Command& command, Ar
   if (is_publish(command)) return route_message(session, command, arguments);
   if (!spec.has(command::traces)) return Routed::here;
   // The command inside TRACE can't wait by itself.
-  const bool waits = !session.in_multi() && reader_.look_ahead(session, arguments.subspan(1));
+  const bool waits = !session.in_multi() && waits_before_trace(session, arguments.subspan(1));
   return waits ? Routed::later : Routed::wraps;
 }
 
-Route Router::send_whole(Route route, PartitionIndex partition, Session& session,
-                         const command::Command& command, Arguments arguments, PlannedKey key,
-                         resp::ReplyWriter& reply) {
-  const member::OrderedWork work = request_work(session, partition, command, arguments, key);
-  if (route == Route::in_place) {
-    // A segment appends to the journal once per write, and a bundle only once.
-    if (storage_.outbox().text() != nullptr && partitions() == 1 &&
-        bundles_.begin(session, command, arguments, key)) [[unlikely]]
-      return Route::primary;
-    if (run_in_place(session, work, command, arguments, key, reply)) return route;
+std::optional<Router::Call> Router::call_of(Session& session, Arguments arguments) {
+  Planned planned{.session = &session, .arguments = arguments};
+  exec_.dispatcher().plan(planned);
+  const command::Command* const command = planned.command;
+  if (command == nullptr || command->spec->handler == nullptr ||
+      command->spec->routing == command::Routing::node_local ||
+      !command->arity_fits(arguments.size())) {
+    return std::nullopt;
   }
-  if (Scripts::is_debugged(session, command)) {
-    const auto address = remote_primary(session, partition);
-    Debugging::refuse(
-        session, reply,
-        address ? errors::debug_elsewhere(*address) : std::string(errors::kNoDebugNow));
-    return Route::moved;
-  }
-  forward(session, work, command, arguments, key);
-  return route == Route::in_place ? Route::primary : route;
+  return Call{session, *command, arguments, planned.key};
 }
 
-void Router::write_error(Route route, const KeyPlacement& placement, const Session& session,
+bool Router::waits_before_trace(Session& session, Arguments inner) {
+  const std::optional<Call> call = call_of(session, inner);
+  if (!call) return false;
+  const PipelineWindow window = window_of(*call);
+  const PipelineStep step = plan_local_read(window, session.strict_order, Probe(*this, *call, true));
+  remember_step(session, step);
+  return stays_in_input(step.route) && begin_wait(step, window, session);
+}
+
+void Router::write_error(Route route, const KeyPlacement& placement, Session& session,
                          const command::Command& command, resp::ReplyWriter& reply) {
+  QUORIS_ASSERT(is_refusal(route));
   if (route == Route::cut_off) {
     static_cast<void>(
         refuse_if_cut_off(session, command.may_change_data() || placement.has_writes, reply));
   } else if (route == Route::moved) {
     reply.error(errors::moved(raw(placement.slot),
                               remote_primary(session, placement.partition).value_or("")));
+  } else if (route == Route::no_debugger) {
+    const auto address = remote_primary(session, placement.partition);
+    Debugging::refuse(
+        session, reply,
+        address ? errors::debug_elsewhere(*address) : std::string(errors::kNoDebugNow));
   } else {
     reply.error(placement.spread == KeySpread::patterns ? errors::kPatternElsewhere
                                                         : errors::kCrossSlot);
@@ -405,7 +450,7 @@ void Router::trace_route(Route route) {
 void Router::note_route(Route route, Session& session, const command::Command& command,
                         Arguments arguments) {
   trace_route(route);
-  if (route == Route::local_replica || route >= Route::cut_off) return;
+  if (route == Route::local_replica || is_refusal(route)) return;
   Tracking& tracking = exec_.tracking();
   if (route == Route::hint) {
     driver_.count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
@@ -414,7 +459,7 @@ void Router::note_route(Route route, Session& session, const command::Command& c
     return;
   }
   if (route != Route::sequencer && command.has(command::readonly)) ++primary_reads_;
-  if (route != Route::in_place && tracking.is_on()) tracking.note_sent(session, command, arguments);
+  if (!runs_in_place(route) && tracking.is_on()) tracking.note_sent(session, command, arguments);
 }
 
 bool Router::may_batch(const Session& session, const command::Command& command) {
@@ -526,8 +571,14 @@ void Router::look_ahead(Session& session, Arguments arguments) {
     return;
   }
   choose_order(session, true);
-  if (!ReplicaReader::has_barrier(session) && !ReadRuns::serves(session))
-    reader_.look_ahead(session, arguments);
+  if (ReplicaReader::has_barrier(session) || session.pipeline.is_in_run(session.next_command()))
+    return;
+  const std::optional<Call> call = call_of(session, arguments);
+  if (!call) return;
+  const PipelineStep step =
+      plan_local_read(window_of(*call), session.strict_order, Probe(*this, *call, true));
+  remember_step(session, step);
+  if (step.route == Route::barrier) reader_.await_barrier(session);
 }
 
 bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {
@@ -590,8 +641,10 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   } else if (partitions() == 1) {
     placement.spread = KeySpread::unsharded;
   } else {
-    placement = locate_keys(runtime_.key_layout(), command, arguments);
-    placement.partition = topology::partition_of(placement.slot, partitions());
+    const KeyLocation keys = locate_keys(runtime_.key_layout(), command, arguments);
+    placement = {.spread = keys.spread,
+                 .slot = keys.slot,
+                 .partition = topology::partition_of(keys.slot, partitions())};
   }
   const member::Requests& requests = replication_.requests();
   placement.has_replica = command.has(command::readonly) &&
@@ -674,17 +727,18 @@ bool Router::lacks_memory_for(const Session& session, const command::Command& co
 
 // --- one request --------------------------------------------------------------------------------
 
-bool Router::run_in_place(Session& session, const member::OrderedWork& work,
-                          const command::Command& command, Arguments arguments, PlannedKey key,
-                          resp::ReplyWriter& reply) {
-  return in_place_.run({session, command, arguments, key}, work,
-                       redirectable_script(session, command, arguments), reply);
+bool Router::run_in_place(PartitionIndex partition, const Call& call, resp::ReplyWriter& reply) {
+  const member::OrderedWork work =
+      request_work(call.session, partition, call.command, call.arguments, call.key);
+  return in_place_.run(call, work, redirectable_script(call.session, call.command, call.arguments),
+                       reply);
 }
 
-void Router::forward(Session& session, const member::OrderedWork& work,
-                     const command::Command& command, Arguments arguments, PlannedKey planned) {
-  const PartitionIndex partition = work.partition;
-  if (partition != sequencer() && bundles_.begin(session, command, arguments, planned)) return;
+void Router::forward(PartitionIndex partition, const Call& call) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
+  const Arguments arguments = call.arguments;
+  const member::OrderedWork work = request_work(session, partition, command, arguments, call.key);
   Request request = request_of(session, work, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {
     const auto has_hint = [&](const command::FoundKey& key) {

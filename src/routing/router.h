@@ -1,8 +1,8 @@
 // Router: takes a client's command to its data.
 //
-// It refuses what the cluster can't serve, lets choose_route() (route.h) decide, and runs the
-// command on that route. Later commands of the connection go on meanwhile, as far as the
-// coordinator's order table allows.
+// It refuses what the cluster can't serve, gathers the facts for the planner (pipeline/planner.h),
+// and hands each step to the executor of its route. Later commands of the connection go on
+// meanwhile, as far as the coordinator's order table allows.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +20,9 @@
 #include "routing/driver.h"
 #include "routing/hinted_handoff.h"
 #include "routing/in_place/runner.h"
+#include "routing/pipeline/planner.h"
 #include "routing/read_runs.h"
 #include "routing/replica_reader.h"
-#include "routing/route.h"
 #include "routing/scatter_plans.h"
 #include "server/exec/command_router.h"
 
@@ -47,7 +47,7 @@ class Router final : public CommandRouter {
   void look_ahead(Session& session, Arguments arguments) override;
 
   void cover_input(Session& session) override {
-    if (!ReadRuns::serves(session)) reader_.cover_input(session);
+    if (!session.pipeline.is_in_run(session.next_command())) reader_.cover_input(session);
   }
 
   [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
@@ -91,12 +91,6 @@ class Router final : public CommandRouter {
   class Probe;
   using Call = InPlaceRunner::Call;
 
-  struct Choice {
-    ConnectionPolicy policy = {};
-    KeyPlacement placement = {};
-    Route route = Route::primary;
-  };
-
   // --- the steps of route()
   // Decides whether the session's next command has strict order.
   void choose_order(Session& session, bool is_read) const;
@@ -104,20 +98,27 @@ class Router final : public CommandRouter {
   [[nodiscard]] bool append(const Call& call);
   // Returns true if the command is not to run. It has got its error, unless nobody would read that.
   [[nodiscard]] bool refuse(const Call& call, resp::ReplyWriter& reply);
-  [[nodiscard]] Choice choose(const Call& call, const RouteProbe& probe);
-  // Returns the route of a command that neither a hint nor a local read may serve.
+  [[nodiscard]] Situation situation_of(const Call& call);
+  [[nodiscard]] PipelineWindow window_of(const Call& call) const;
+  // Returns the route of a command that shares its step with no other, and runs at its primary.
   [[nodiscard]] Route expected_route(const Call& call);
-  // Returns the route that the command has taken, which differs only if it can't run in place.
-  [[nodiscard]] Route run(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
-  // Returns true if a read with strict order may leave its route for a run (read_runs.h).
-  [[nodiscard]] bool may_begin_read_run(const Choice& choice, const Call& call);
+  // Plans the step that begins with the command, and carries it out. Returns the route it has taken.
+  [[nodiscard]] Route take_step(const Call& call, resp::ReplyWriter& reply);
+  // Carries out a step whose commands stay in the input buffer. Returns false if it is declined.
+  [[nodiscard]] bool begin_wait(const PipelineStep& step, const PipelineWindow& window,
+                                Session& session);
+  // Carries out any other step. Returns false if it is declined.
+  [[nodiscard]] bool run(const PipelineStep& step, const Situation& situation, const Call& call,
+                         resp::ReplyWriter& reply);
   // Returns false if the search command takes its route like any other command.
   [[nodiscard]] bool run_search(Route route, const Call& call);
 
   // --- the same for EXEC (router_exec.cc)
   [[nodiscard]] KeyPlacement place_queue(Session& session, const command::Command& command);
-  // Returns false if the transaction has got an error instead.
-  [[nodiscard]] bool run_queue(const Choice& choice, const Call& call, resp::ReplyWriter& reply);
+  // Returns false if the step is declined.
+  [[nodiscard]] bool run_queue(Route route, const Situation& situation, const Call& call,
+                               resp::ReplyWriter& reply);
+  void forward_queue(Route route, const Situation& situation, Session& session);
   // Returns true for a query, or an EXEC of queries alone. Lanes don't order their batched reads.
   [[nodiscard]] static bool begins_queries(Session& session, const command::Command* command);
 
@@ -131,17 +132,16 @@ class Router final : public CommandRouter {
                                      Arguments arguments);
   // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
   [[nodiscard]] bool may_hold_message(const Session& session) const;
-  // Runs or sends the command as one request, and returns the route that it has taken.
-  [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
-                                 const command::Command& command, Arguments arguments,
-                                 PlannedKey key, resp::ReplyWriter& reply);
+  // Looks up a data command ahead of the dispatcher. Returns nothing if it is none, or malformed.
+  [[nodiscard]] std::optional<Call> call_of(Session& session, Arguments arguments);
+  // Pauses the session and returns true if the command inside its TRACE has to wait.
+  [[nodiscard]] bool waits_before_trace(Session& session, Arguments inner);
   // --- blocking commands (router_blocking.cc)
-  [[nodiscard]] Route run_blocking(const Choice& choice, const Call& call,
-                                   resp::ReplyWriter& reply);
+  void run_blocking(const Situation& situation, const Call& call);
   void end_lost_pop(SessionId id, std::string&& reply, ReplyCallback&& ended);
 
   void trace_route(Route route);
-  void write_error(Route route, const KeyPlacement& placement, const Session& session,
+  void write_error(Route route, const KeyPlacement& placement, Session& session,
                    const command::Command& command, resp::ReplyWriter& reply);
   // Updates the statistics, client-side caching and the trace.
   void note_route(Route route, Session& session, const command::Command& command,
@@ -190,11 +190,9 @@ class Router final : public CommandRouter {
   [[nodiscard]] std::optional<std::string> remote_primary(const Session& session,
                                                           PartitionIndex partition) const;
   // Runs the command on this node if it can run at once. Otherwise does nothing and returns false.
-  [[nodiscard]] bool run_in_place(Session& session, const member::OrderedWork& work,
-                                  const command::Command& command, Arguments arguments,
-                                  PlannedKey key, resp::ReplyWriter& reply);
-  void forward(Session& session, const member::OrderedWork& work, const command::Command& command,
-               Arguments arguments, PlannedKey planned);
+  [[nodiscard]] bool run_in_place(PartitionIndex partition, const Call& call,
+                                  resp::ReplyWriter& reply);
+  void forward(PartitionIndex partition, const Call& call);
   // Returns true if replicas may answer the read when the primary doesn't. Ignores pending hints.
   [[nodiscard]] bool allows_replicas(const Session& session, const command::Command& command) const;
   [[nodiscard]] Request request_of(const Session& session, const member::OrderedWork& work,
@@ -207,6 +205,7 @@ class Router final : public CommandRouter {
   member::Replication& replication_;
   SharedData& shared_;
   std::vector<PartitionIndex> prefetched_;
+  FactTable facts_;
   Driver driver_;
   Bundles bundles_;
   RemoteWaits waits_;

@@ -23,22 +23,16 @@ bool has_gone(const Session& session) {
 
 }  // namespace
 
-Route Router::run_blocking(const Choice& choice, const Call& call, resp::ReplyWriter& reply) {
+void Router::run_blocking(const Situation& situation, const Call& call) {
   Session& session = call.session;
-  const KeyPlacement& placement = choice.placement;
+  const KeyPlacement& placement = situation.placement;
   const PartitionIndex partition =
-      needs_sequencer(choice.policy, placement.spread) ? sequencer() : placement.partition;
-  if (partition != sequencer() && placement.is_primary && in_place_.finds_data(call, partition)) {
-    const member::OrderedWork work =
-        request_work(session, partition, call.command, call.arguments, call.key);
-    if (in_place_.run(call, work, 0, reply)) return Route::in_place;
-  }
+      needs_sequencer(situation.policy, placement.spread) ? sequencer() : placement.partition;
   const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
   driver_.run(
       session,
       std::make_unique<BlockingPlan>(parts, session, partition, call.command, call.arguments), {},
       rank_of(session, call.command));
-  return Route::blocking;
 }
 
 // The session's database, protocol and user are still those of the pop: commands that change them

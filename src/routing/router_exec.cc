@@ -3,6 +3,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/assert.h"
 #include "cluster/member/replication.h"
 #include "routing/command_order.h"
 #include "routing/remote_request.h"
@@ -19,6 +20,15 @@
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
+
+namespace {
+
+void discard_queue(Session& session) {
+  session.end_transaction();
+  session.unwatch();
+}
+
+}  // namespace
 
 Routed Router::route_watch(const Call& call, resp::ReplyWriter& reply) {
   Session& session = call.session;
@@ -44,14 +54,20 @@ Routed Router::route_exec(Session& session, const command::Command& command,
   // An aborted transaction, or one without data commands or WATCH, needs no primary: run it here.
   if (transaction.broken || transaction.outdated) return Routed::here;
   if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
-  if (!refuse_database(highest_database(runtime_, session), reply)) {
-    Choice choice{.policy = policy_of(session, command),
-                  .placement = place_queue(session, command)};
-    choice.route = choose_route(command, choice.policy, choice.placement);
-    if (run_queue(choice, {.session = session, .command = command}, reply)) return Routed::away;
+  if (refuse_database(highest_database(runtime_, session), reply)) {
+    discard_queue(session);
+    return Routed::away;
   }
-  session.end_transaction();
-  session.unwatch();
+  const Call call{.session = session, .command = command};
+  const PipelineWindow window = window_of(call);
+  Situation situation{.policy = policy_of(session, command),
+                      .placement = place_queue(session, command)};
+  Route route = next_step(window, situation).route;
+  while (!run_queue(route, situation, call, reply)) {
+    situation.decline(route);
+    route = next_step(window, situation).route;
+  }
+  if (!is_refusal(route)) trace_route(route);
   return Routed::away;
 }
 
@@ -77,27 +93,27 @@ KeyPlacement Router::place_queue(Session& session, const command::Command& comma
   return placement;
 }
 
-bool Router::run_queue(const Choice& choice, const Call& call, resp::ReplyWriter& reply) {
+bool Router::run_queue(Route route, const Situation& situation, const Call& call,
+                       resp::ReplyWriter& reply) {
   Session& session = call.session;
-  const Route route = choice.route;
-  if (route >= Route::cut_off) {
-    write_error(route, choice.placement, session, call.command, reply);
-    return false;
-  }
-  if (route == Route::split) {
+  if (route == Route::in_place) return in_place_.run_exec(call, situation.placement.partition);
+  if (is_refusal(route)) {
+    write_error(route, situation.placement, session, call.command, reply);
+    discard_queue(session);
+  } else if (route == Route::split) {
     shared_.search_service().start_queue(session);
-    trace_route(route);
-    return true;
+  } else {
+    forward_queue(route, situation, session);
   }
-  if (route == Route::in_place && in_place_.run_exec(call, choice.placement.partition)) {
-    trace_route(route);
-    return true;
-  }
+  return true;
+}
+
+void Router::forward_queue(Route route, const Situation& situation, Session& session) {
   const bool is_sequenced = route == Route::sequencer;
-  trace_route(is_sequenced ? route : Route::primary);
+  QUORIS_ASSERT(is_sequenced || route == Route::primary);
   const bool may_redirect =
-      !is_sequenced && choice.policy.has_transactions && !choice.policy.has_fixed_routes;
-  const PartitionIndex partition = is_sequenced ? sequencer() : choice.placement.partition;
+      !is_sequenced && situation.policy.has_transactions && !situation.policy.has_fixed_routes;
+  const PartitionIndex partition = is_sequenced ? sequencer() : situation.placement.partition;
   const WriteRank rank = rank_of_queue(session);
   connections_.replies().close_growing_slot();
   // TRACE and the REPLICAOF link treat the reply of EXEC by itself.
@@ -106,7 +122,6 @@ bool Router::run_queue(const Choice& choice, const Call& call, resp::ReplyWriter
   driver_.run(session, plan_exec(runtime_, storage_, exec_, session, partition, may_redirect), {},
               rank, {Recording::Kind::exec},
               holds_replies ? take_queue_replies(session) : ByteChain());
-  return true;
 }
 
 bool Router::begins_queries(Session& session, const command::Command* command) {

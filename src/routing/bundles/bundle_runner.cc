@@ -9,6 +9,7 @@
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/contract/bundle.h"
 #include "cluster/member/member.h"
+#include "routing/pipeline/facts.h"
 #include "routing/shared_data.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"

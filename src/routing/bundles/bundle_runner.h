@@ -24,13 +24,6 @@ class Storage;
 inline constexpr std::string_view kBundleExpansionPoint =
     "server: a bundle's replies are too large";
 
-// Returns true for a write that may serve a blocked client.
-[[nodiscard]] inline bool may_unblock(const command::Command& command) {
-  const command::CommandSpec& spec = *command.spec;
-  return command.may_change_data() &&
-         (spec.rank == WriteRank::push || spec.group == command::CommandGroup::geo);
-}
-
 class BundleRunner {
  public:
   BundleRunner(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)

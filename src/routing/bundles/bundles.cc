@@ -3,60 +3,26 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/contract/bundle.h"
 #include "routing/bundles/bundle_runner.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
+#include "routing/pipeline/limits.h"
 #include "routing/reply_groups.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/storage.h"
 
 namespace quoris::server {
 
-namespace {
-
-// The primary only estimates the size of the replies, so this limits the effect of an error.
-constexpr size_t kBundleReadsMax = 16;
-
-// An expansion costs a round trip. So the connection then avoids its cause for this many commands.
-constexpr uint64_t kUnbundledCommands = 4096;
-
-// At the primary, fewer writes save less than a request costs.
-constexpr size_t kLocalBundleWritesMin = 8;
-
-// A larger command gains little, and is charged to its connection by its own size.
-bool has_one_key_and_is_small(const command::Command& command, Bundles::Arguments arguments) {
-  return total_length(arguments) < ReplyQueue::kChargedMin &&
-         (has_one_key(command) || arguments.size() == 2);
-}
-
-// Returns true if the buffered commands are all writes that fit one bundle, or begin with a full
-// one. Any other command behind the bundle could not run in place.
-bool has_run_of_writes(Session& session, const command::CommandTable& table) {
-  const size_t count =
-      std::min<size_t>(session.input_end() - session.next_command(), SegmentJournal::kCommandsMax);
-  if (count < kLocalBundleWritesMin) return false;
-  const resp::RequestReader& reader = session.reader();
-  for (size_t i = 0; i < count; ++i) {
-    const auto arguments = reader.arguments(reader.commands()[session.progress.executed + i]);
-    const command::Command* const one = table.find(arguments.front());
-    if (one == nullptr || !one->has(command::bundle_write) || may_unblock(*one) ||
-        !has_one_key_and_is_small(*one, arguments)) {
-      return false;
-    }
-  }
-  return true;
-}
-
-}  // namespace
+static_assert(pipeline_limits::kBundledCommandBytesMax <= ReplyQueue::kChargedMin,
+              "a bundle does not charge its commands one by one");
 
 struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent> {
   explicit Sent(Bundles& bundles)
@@ -88,49 +54,9 @@ struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent>
 
 Bundles::Bundles(const Parts& parts) : parts_(parts), replies_(parts.connections.replies()) {}
 
-// --- which commands -----------------------------------------------------------------------------
+// --- growing ------------------------------------------------------------------------------------
 
 bool Bundles::is_sharded() const { return parts_.runtime.partitions() > 1; }
-
-bool Bundles::is_suitable(const Session& session, PartitionIndex partition) const {
-  const auto is_quorum = [](Level one) { return one == Level::quorum || one == Level::strong; };
-  member::Replication& replication = parts_.shared.replication();
-  // The outbox is open for a command inside another one (CONSISTENCY QUORUM SET k v).
-  return is_quorum(session.consistency.read) && is_quorum(session.consistency.write) &&
-         may_have_segments(session) && !session.policy.has_fixed_routes &&
-         session.next_command() >= session.bundles_from &&
-         parts_.runtime.client_mode(session.port) != ClusterClientMode::slots &&
-         !parts_.storage.outbox().is_open() && !parts_.shared.tracer().is_between() &&
-         (!replication.requests().is_primary(partition) ||
-          (parts_.storage.outbox().text() != nullptr && !is_sharded()));
-}
-
-bool Bundles::is_suitable(const command::Command& command) const {
-  if (command.may_change_data()) return command.has(command::bundle_write);
-  // Even an MGET of one key is a split read.
-  if (command.spec->split != command::Split::none && is_sharded()) return false;
-  return command.first_key == 1 && command.has(command::readonly) && may_be_segment_entry(command);
-}
-
-bool Bundles::has_suitable_successor(Session& session, Slot slot) const {
-  if (session.input_end() <= session.next_command() + 1) return false;
-  const resp::RequestReader& reader = session.reader();
-  const Arguments arguments = reader.arguments(reader.commands()[session.progress.executed + 1]);
-  if (is_sharded() &&
-      (arguments.size() < 2 || parts_.runtime.key_layout().slot_of(arguments[1]) != slot))
-    return false;
-  const command::Command* const next = parts_.runtime.commands().find(arguments.front());
-  return next != nullptr && is_suitable(*next) && has_one_key_and_is_small(*next, arguments);
-}
-
-// Only the primary of the only partition serves blocked clients between requests. It returns a
-// bundle that would overtake one.
-bool Bundles::ends_bundle(const Session& session, const command::Command& command) const {
-  if (!may_unblock(command) || is_sharded()) return false;
-  member::Replication& replication = parts_.shared.replication();
-  return session.next_command() < session.inner_pushes_from ||
-         replication.requests().is_primary(PartitionIndex{0});
-}
 
 // A bundle that had to wait as a whole would delay its writes of a lower rank, and so all later
 // bundles. With one partition, the lane keeps the order of all ranks.
@@ -148,69 +74,57 @@ bool Bundles::may_start(const Session& session, const command::Command& command)
   return admitted_[raw(rank)];
 }
 
-// --- growing ------------------------------------------------------------------------------------
-
-bool Bundles::begin(Session& session, const command::Command& command, Arguments arguments,
-                    PlannedKey key) {
-  const PartitionIndex partition{raw(key.db)};
-  if (!has_suitable_successor(session, key.slot) || ends_bundle(session, command) ||
-      !is_suitable(command) || !has_one_key_and_is_small(command, arguments) ||
-      !is_suitable(session, partition)) {
-    return false;
-  }
-  member::Requests& requests = parts_.shared.replication().requests();
-  if (requests.is_primary(partition) && !has_run_of_writes(session, parts_.runtime.commands()) &&
-      !requests.is_behind_request(partition, raw(session.id()))) {
-    return false;
-  }
-  commands_max_ =
-      std::min(SegmentJournal::kCommandsMax, parts_.shared.backpressure().room_for(session));
-  if (commands_max_ < 2) return false;
+bool Bundles::begin(Session& session, const Facts& first, const PipelineStep& step) {
+  QUORIS_ASSERT(step.route == Route::bundle);
+  QUORIS_ASSERT(step.count >= 2);
   replies_.close_growing_slot();
-  partition_ = partition;
-  key_slot_ = key.slot;
+  QUORIS_ASSERT(!is_growing());
+  partition_ = PartitionIndex{raw(first.key.db)};
+  key_slot_ = first.key.slot;
   admitted_.reset();
-  if (!may_start(session, command)) return false;
+  if (!may_start(session, *first.command)) return false;
+  step_ = step;
   first_slot_ = replies_.open_growing_slot(session, *this);
   session_ = &session;
   began_ns_ = parts_.exec.dispatcher().clock_ns();
-  journal_.restart(session, partition);
-  add(command, arguments);
+  journal_.restart(session, partition_);
+  add(first);
   return true;
 }
 
 bool Bundles::keeps_growing(const command::Command* command) {
-  if (command != nullptr && is_suitable(*command)) return true;
+  if (command != nullptr && suits_bundle(*command, parts_.facts.allows(*command), is_sharded()))
+    return true;
   replies_.close_growing_slot();
   return false;
 }
 
-bool Bundles::append(const command::Command& command, Arguments arguments, PlannedKey key) {
+bool Bundles::append(const Facts& next) {
+  QUORIS_ASSERT(is_growing());
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  const bool is_in_slot =
-      key.slot == key_slot_ || QUORIS_PLANTED("bundles: a command of another slot joins");
-  if (!is_next || !is_in_slot || !has_one_key_and_is_small(command, arguments) ||
-      !may_start(*session_, command)) {
+  if (!is_next || !may_join_bundle(next, key_slot_) || !may_start(*session_, *next.command)) {
     replies_.close_growing_slot();
     return false;
   }
   replies_.open_next_slot(*session_);
-  if (!command.may_change_data()) ++stats_.appended_reads;
-  add(command, arguments);
+  if (!next.command->may_change_data()) ++stats_.appended_reads;
+  add(next);
   return true;
 }
 
-void Bundles::add(const command::Command& command, Arguments arguments) {
+void Bundles::add(const Facts& facts) {
+  const command::Command& command = *facts.command;
   journal_.add({.write = session_->consistency.write,
                 .rank = rank_of(*session_, command),
                 .is_read = !command.may_change_data()},
-               *session_, arguments);
+               *session_, facts.arguments);
   last_command_ = session_->next_command();
-  const size_t commands = journal_.entries().size();
-  if (commands >= commands_max_ || commands - journal_.writes() >= kBundleReadsMax ||
-      journal_.bytes() >= SegmentJournal::kBytesMax || ends_bundle(*session_, command)) {
+  if (is_bundle_complete(step_, command,
+                         {.commands = journal_.entries().size(),
+                          .writes = journal_.writes(),
+                          .bytes = journal_.bytes()})) {
     replies_.close_growing_slot();
   }
 }
@@ -218,6 +132,8 @@ void Bundles::add(const command::Command& command, Arguments arguments) {
 void Bundles::on_close() {
   Session& session = *std::exchange(session_, nullptr);
   const auto bundle = std::make_shared<Sent>(*this);
+  QUORIS_ASSERT(bundle->size() > 0);
+  QUORIS_ASSERT(bundle->size() <= step_.count);
   Backpressure& backpressure = parts_.shared.backpressure();
   bundle->group = parts_.driver.reply_groups().join(
       session, first_slot_, backpressure.open_requests(), began_ns_, nullptr, last_command_);
@@ -244,6 +160,7 @@ void Bundles::on_close() {
 void Bundles::on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer) {
   const SegmentJournal& journal = bundle.journal;
   const uint32_t commands = bundle.size();
+  QUORIS_ASSERT(bundle.ended_commands == 0);
   if (outcome != member::Outcome::done || !member::is_bundle_answer(answer)) [[unlikely]] {
     QUORIS_REACHED("server: a bundle fails");
     // Any other answer comes from a primary that could not read the bundle, and has run nothing.
@@ -270,8 +187,9 @@ std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
     const auto is_push = [](const auto& entry) { return entry.rank == WriteRank::push; };
     const auto inner = bundle->journal.entries().first(bundle->size() - 1);
     const bool may_be_blocked = !is_sharded() && std::ranges::any_of(inner, is_push);
-    (may_be_blocked ? session->inner_pushes_from : session->bundles_from) =
-        session->next_command() + QUORIS_LIMIT(kBundleExpansionPoint, kUnbundledCommands, 0);
+    (may_be_blocked ? session->pipeline.contended_until : session->pipeline.bundles_from) =
+        session->next_command() +
+        QUORIS_LIMIT(kBundleExpansionPoint, pipeline_limits::kCommandsAfterExpansion, 0);
   }
   std::vector<member::SegmentEntry> entries;
   entries.reserve(bundle->size());
@@ -289,6 +207,7 @@ member::Ended Bundles::callback_of(const SentPtr& bundle, size_t index) {
 
 void Bundles::end_command(Sent& bundle, size_t index, member::Outcome outcome,
                           std::string&& reply) {
+  QUORIS_ASSERT(bundle.ended_commands < bundle.size());
   if (++bundle.ended_commands == bundle.size()) {
     parts_.shared.backpressure().close_request(bundle.cost, bundle.size());
   }

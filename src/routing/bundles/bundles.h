@@ -9,14 +9,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "cluster/member/contract/segment.h"
 #include "command/table.h"
 #include "routing/in_place/journal.h"
+#include "routing/pipeline/planner.h"
 #include "server/connection/replies.h"
 #include "server/exec/planned_key.h"
 
@@ -28,8 +27,6 @@ class SharedData;
 
 class Bundles final : private Replies::GrowingSlot {
  public:
-  using Arguments = std::span<const std::string_view>;
-
   struct Parts {
     Runtime& runtime;
     Storage& storage;
@@ -37,6 +34,7 @@ class Bundles final : private Replies::GrowingSlot {
     Exec& exec;
     Driver& driver;
     SharedData& shared;  // the constructor only stores it, so it may be built later
+    const FactTable& facts;
   };
 
   struct Stats {
@@ -48,10 +46,9 @@ class Bundles final : private Replies::GrowingSlot {
 
   explicit Bundles(const Parts& parts);
 
-  // Begins a bundle with a command that is to be forwarded, if the next buffered command can join
-  // it. Otherwise does nothing and returns false.
-  [[nodiscard]] bool begin(Session& session, const command::Command& command, Arguments arguments,
-                           PlannedKey key);
+  // Begins the planned bundle with its first command. Declines, and returns false, if that command
+  // would have to wait for the session's earlier work.
+  [[nodiscard]] bool begin(Session& session, const Facts& first, const PipelineStep& step);
 
   // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
   // bundle. Must be called first for each command of a session that has open slots.
@@ -63,7 +60,7 @@ class Bundles final : private Replies::GrowingSlot {
 
   // Adds the command to the growing bundle. Otherwise sends that bundle, and returns false.
   // REQUIRES: is_growing().
-  [[nodiscard]] bool append(const command::Command& command, Arguments arguments, PlannedKey key);
+  [[nodiscard]] bool append(const Facts& next);
 
   [[nodiscard]] const Stats& stats() const { return stats_; }
 
@@ -72,15 +69,11 @@ class Bundles final : private Replies::GrowingSlot {
   // Shared by the callbacks of the request, or of its commands after an expansion.
   using SentPtr = std::shared_ptr<Sent>;
 
-  [[nodiscard]] bool is_suitable(const Session& session, PartitionIndex partition) const;
-  [[nodiscard]] bool is_suitable(const command::Command& command) const;
-  [[nodiscard]] bool has_suitable_successor(Session& session, Slot slot) const;
-  [[nodiscard]] bool ends_bundle(const Session& session, const command::Command& command) const;
   // Returns true if the command, sent by itself, would not wait for the session's earlier work.
   [[nodiscard]] bool may_start(const Session& session, const command::Command& command);
   [[nodiscard]] bool is_sharded() const;
   [[nodiscard]] bool keeps_growing(const command::Command* command);
-  void add(const command::Command& command, Arguments arguments);
+  void add(const Facts& facts);
 
   void on_close() override;
   void on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer);
@@ -99,7 +92,7 @@ class Bundles final : private Replies::GrowingSlot {
   Slot key_slot_ = PlannedKey::kUnknownSlot;       // known only in a sharded cluster
   std::bitset<raw(WriteRank::message)> admitted_;  // the ranks for which may_start() holds
   SlotId first_slot_;
-  size_t commands_max_ = 0;
+  PipelineStep step_;
   uint64_t began_ns_ = 0;
   uint64_t last_command_ = 0;  // as Session::next_command() numbers it
 };

@@ -7,8 +7,8 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "routing/merging.h"
+#include "routing/pipeline/facts.h"
 #include "server/connection/session.h"
-#include "server/exec/rights/rights.h"
 
 namespace quoris::server {
 
@@ -44,12 +44,6 @@ void append_exec_reply(ByteChain& out, std::string_view encoded) {
 bool may_have_segments(const Session& session) {
   return session.reply_mode == ReplyMode::on && session.subscriptions() == nullptr &&
          session.tracking() == nullptr && !session.drops_output();
-}
-
-bool may_be_segment_entry(const command::Command& command) {
-  return command.spec->handler != nullptr &&
-         command.spec->routing != command::Routing::node_local &&
-         (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
 }
 
 bool add_declared_keys(const command::Command& command, std::span<const std::string_view> arguments,

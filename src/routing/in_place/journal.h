@@ -25,18 +25,12 @@ class Session;
 // Returns true if all replies of the session are sent, and no message has to come between them.
 [[nodiscard]] bool may_have_segments(const Session& session);
 
-[[nodiscard]] bool may_be_segment_entry(const command::Command& command);
-
 // Returns false if the command may read other keys than those that it adds.
 bool add_declared_keys(const command::Command& command, std::span<const std::string_view> arguments,
                        std::vector<std::string_view>& keys);
 
 class SegmentJournal {
  public:
-  // More would save little, and overshoot the limits that admission has checked further.
-  static constexpr size_t kCommandsMax = 64;
-  static constexpr size_t kBytesMax = size_t{64} << 10;
-
   struct Entry {
     uint64_t before = 0;  // the partition's change count before the command, and after it
     uint64_t after = 0;

@@ -6,16 +6,18 @@
 #include <vector>
 
 #include "access/user.h"
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/large_bytes.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/option_words.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
+#include "routing/pipeline/limits.h"
+#include "routing/pipeline/planner.h"
 #include "routing/replica_reader.h"
 #include "routing/shared_data.h"
 #include "routing/slot_checks.h"
@@ -30,12 +32,6 @@
 namespace quoris::server {
 
 namespace {
-
-// No command runs in place behind an ordinary request, so a client that never stops sending would
-// never run in place again. After this many such commands it waits once for all its replies.
-constexpr uint16_t kDetoursMax = 256;
-// A bundle may have been that request, so this many further commands are not bundled.
-constexpr uint64_t kUnbundledAfterDetours = 16'384;
 
 // Notes that a blocking command has found nothing, for example because its key was just evicted.
 class DecliningBlocker final : public command::Blocker {
@@ -59,35 +55,6 @@ bool has_stream_entry(const Waiting& waiting, DbIndex keyspace, InPlaceRunner::A
   return false;
 }
 
-// As a request, a large command runs after its query buffer was freed, and can wait for room.
-bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
-  return total_length(arguments) > kLargeItemBytes;
-}
-
-// For a command that may have several keys. Only BLPOP and its like with one key are looked at.
-bool has_all_keys_in(Runtime& runtime, PartitionIndex partition, const InPlaceRunner::Call& call) {
-  if (call.command.has(command::blocking) && call.command.first_key == 1 &&
-      call.arguments.size() == 3) {
-    return raw(runtime.database_of(call.arguments[1])) == raw(partition);
-  }
-  return runtime.partitions() == 1 && !is_limited_before_split(runtime, call.session);
-}
-
-bool calls_script(const command::Command& command) {
-  return command.spec->group == command::CommandGroup::scripting &&
-         command.spec->handler != nullptr;
-}
-
-// For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
-// With several, a script's retry could be redirected to the sequencer.
-bool may_be_single_entry(Runtime& runtime, const Session& session,
-                         const command::Command& command) {
-  if (calls_script(command))
-    return runtime.partitions() == 1 && !Scripts::is_debugged(session, command);
-  return may_be_segment_entry(command) ||
-         (command.has(command::readonly) && command.spec->split != command::Split::none);
-}
-
 // A script waits for more than other work of its rank, so it has its own admission.
 size_t admission_index(const member::OrderedWork& work) {
   const bool has_own = work.kind == member::Work::script &&
@@ -99,17 +66,6 @@ bool has_only_segment_entries(const Transaction& transaction) {
   return std::ranges::all_of(transaction.queue, [](const QueuedCommand& queued) {
     return may_be_segment_entry(*queued.command);
   });
-}
-
-// Returns true if the command is an entry, or has a fixed reply and changes only the connection's
-// transaction.
-bool may_follow_segment(Runtime& runtime, Session& session, const command::Command& command) {
-  if (may_be_single_entry(runtime, session, command)) return true;
-  if (!session.in_multi()) {
-    const std::string_view name = command.spec->name;
-    return command.has(command::watches) || name == "MULTI" || name == "UNWATCH";
-  }
-  return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
 }
 
 // An EXEC that fails shows the change of a watched key. Returns false as add_declared_keys() does.
@@ -134,8 +90,25 @@ InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
 
 // --- which commands -----------------------------------------------------------------------------
 
+bool InPlaceRunner::may_be_single_entry(const Session& session,
+                                        const command::Command& command) const {
+  return suits_segment(command, parts_.facts.allows(command), parts_.runtime.partitions() > 1) &&
+         !Scripts::is_debugged(session, command);
+}
+
+// Returns true if the command is an entry, or has a fixed reply and changes only the connection's
+// transaction.
+bool InPlaceRunner::may_follow_segment(Session& session, const command::Command& command) const {
+  if (may_be_single_entry(session, command)) return true;
+  if (!session.in_multi()) {
+    const std::string_view name = command.spec->name;
+    return command.has(command::watches) || name == "MULTI" || name == "UNWATCH";
+  }
+  return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
+}
+
 bool InPlaceRunner::keeps_growing(Session& session, const command::Command* command) {
-  if (command != nullptr && may_follow_segment(parts_.runtime, session, *command) &&
+  if (command != nullptr && may_follow_segment(session, *command) &&
       (std::exchange(is_order_checked_, true) ||
        parts_.driver.may_start(session, member::Work::command))) {
     return true;
@@ -148,12 +121,10 @@ bool InPlaceRunner::accepts(const Call& call) {
   Session& session = call.session;
   const command::Command& command = call.command;
   const PartitionIndex partition = segments_.partition();
-  const bool is_in_partition =
-      (has_one_key(command) && command.first_key == static_cast<int>(call.key.argument))
-          ? raw(call.key.db) == raw(partition)
-          : has_all_keys_in(parts_.runtime, partition, call);
+  const bool takes_any_keys = parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
-  if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
+  const Facts facts = parts_.facts.of(command, call.arguments, call.key);
+  if (may_be_hint || !may_join_segment(facts, partition, takes_any_keys) ||
       (may_block(command, call.arguments) && !finds_data(call, partition))) {
     segments_.close();
     return false;
@@ -166,8 +137,7 @@ bool InPlaceRunner::finds_data(const Call& call, PartitionIndex partition) const
   // Only a request has the deadline that protects jobs from a client that has gone. Below QUORUM, a
   // later command could end before a failover makes this one block.
   if (session.is_leaving() || session.left_at_ms != 0 || !may_have_segments(session) ||
-      std::min(session.consistency.read, session.consistency.write) < Level::quorum ||
-      parts_.shared.tracer().is_between()) {
+      std::min(session.consistency.read, session.consistency.write) < Level::quorum) {
     return false;
   }
   const DbIndex keyspace = parts_.replication.keyspace(partition, session.db);
@@ -207,7 +177,7 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
   const bool is_entry =
-      may_have_segments(session) && may_be_single_entry(parts_.runtime, session, call.command);
+      may_have_segments(session) && may_be_single_entry(session, call.command);
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
   return parts_.shared.tracer().run_in_place(work.partition, [&] {
@@ -301,13 +271,13 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
   const auto run =
       requests.begin_run(work, raw(session.id()), read, write, work.order.rank == WriteRank::none);
   if (run) {
-    session.detours = 0;
+    session.pipeline.detours = 0;
   } else if (read != Level::all && requests.is_behind_request(work.partition, raw(session.id())) &&
-             ++session.detours >= kDetoursMax) {
+             ++session.pipeline.detours >= pipeline_limits::kDetoursMax) {
     QUORIS_REACHED("server: a connection waits in order to run in place again");
-    session.detours = 0;
+    session.pipeline.detours = 0;
     if (parts_.storage.outbox().text() != nullptr && parts_.runtime.partitions() == 1)
-      session.bundles_from = session.next_command() + kUnbundledAfterDetours;
+      session.pipeline.bundles_from = session.next_command() + pipeline_limits::kUnbundledAfterDetours;
     parts_.replies.hold(session);
   }
   return run;
@@ -317,6 +287,8 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
 std::optional<member::LocalRun> InPlaceRunner::admit_next(Session& session,
                                                           const member::OrderedWork& work,
                                                           Level write) {
+  QUORIS_ASSERT(segments_.is_growing());
+  QUORIS_ASSERT(work.partition == segments_.partition());
   const WriteRank rank = work.order.rank;
   const bool is_usual =
       write == write_level(session.consistency) && work.order.lowest_rank() == rank;

@@ -14,6 +14,7 @@
 
 #include "command/table.h"
 #include "routing/in_place/segments.h"
+#include "routing/pipeline/facts.h"
 #include "server/exec/planned_key.h"
 
 namespace quoris::member {
@@ -37,6 +38,7 @@ class InPlaceRunner {
     member::Replication& replication;
     Driver& driver;
     SharedData& shared;
+    const FactTable& facts;
   };
 
   struct Call {
@@ -84,6 +86,10 @@ class InPlaceRunner {
   [[nodiscard]] uint64_t appended_reads() const { return appended_reads_; }
 
  private:
+  // For a command outside MULTI.
+  [[nodiscard]] bool may_be_single_entry(const Session& session,
+                                         const command::Command& command) const;
+  [[nodiscard]] bool may_follow_segment(Session& session, const command::Command& command) const;
   [[nodiscard]] bool keeps_growing(Session& session, const command::Command* command);
   [[nodiscard]] bool may_run_queue(Session& session) const;
 

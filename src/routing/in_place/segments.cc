@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "command/errors.h"
 #include "routing/driver.h"
+#include "routing/pipeline/limits.h"
 #include "routing/shared_data.h"
 #include "routing/tracing/tracer.h"
 #include "server/connection/session.h"
@@ -34,7 +35,7 @@ void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_
     spare_bytes_ -= spare_.front().memory();
     open_.splice(open_.end(), spare_, spare_.begin());
   }
-  commands_max_ = std::min(SegmentJournal::kCommandsMax, shared_.backpressure().room_for(session));
+  commands_max_ = std::min(pipeline_limits::kCommandsMax, shared_.backpressure().room_for(session));
   session_ = &session;
   Open& segment = open_.back();
   segment.position = std::prev(open_.end());
@@ -46,6 +47,8 @@ void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_
 
 void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& result,
                    std::span<const std::string_view> arguments, SegmentJournal::Script* script) {
+  QUORIS_ASSERT(is_growing());
+  QUORIS_ASSERT(entry.before <= entry.after);
   SegmentJournal& journal = open_.back().journal;
   if (journal.entries().empty()) {
     result_ = result;
@@ -59,14 +62,16 @@ void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& 
   }
   last_command_ = session_->next_command();
   if (journal.entries().size() >= commands_max_ ||
-      journal.bytes() + result_.change_bytes + entry.reply_end >= SegmentJournal::kBytesMax) {
+      journal.bytes() + result_.change_bytes + entry.reply_end >= pipeline_limits::kBytesMax) {
     close();
   }
 }
 
 void Segments::on_close() {
+  QUORIS_ASSERT(is_growing());
   Session& session = *std::exchange(session_, nullptr);
   Open& segment = open_.back();
+  QUORIS_ASSERT(segment.size() > 0);
   const SegmentJournal& journal = segment.journal;
   Backpressure& backpressure = shared_.backpressure();
   ++stats_.segments;
@@ -96,7 +101,7 @@ void Segments::recycle(Open& segment) {
   shared_.backpressure().close_request(segment.cost, segment.size());
   segment.journal.drop_scripts();
   if (spare_bytes_ + segment.memory() > kSpareSegmentBytesMax ||
-      segment.memory() > SegmentJournal::kBytesMax) {
+      segment.memory() > pipeline_limits::kBytesMax) {
     open_.erase(segment.position);
     return;
   }
@@ -186,6 +191,7 @@ SegmentJournal::Assembled Segments::take_replies(const Open& segment, Expansion&
 }
 
 void Segments::on_entry_ended(Open& segment, Expansion& expansion) {
+  QUORIS_ASSERT(expansion.missing > 0);
   if (--expansion.missing > 0) return;
   SegmentJournal::Assembled replies = take_replies(segment, expansion, segment.size());
   replies_.put(segment.slot, std::move(replies.certain));

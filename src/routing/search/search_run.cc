@@ -92,7 +92,7 @@ Step SearchRun::start(const PlanContext& context) {
   if (options_.is_exec) reply_ = array_header(commands_.size());
   catalog_ = node_.storage.indexing().engine().catalog();
   if (options_.is_local) {
-    barrier_ = *session_.read_barriers->find(session_.next_command());
+    barrier_ = *session_.pipeline.barriers->find(session_.next_command());
     if (node_.shared.tracer().is_between())
       node_.shared.tracer().note_local_read(barrier_.began_ns);
     parse();

@@ -29,8 +29,7 @@
 #include "resp/request_reader.h"
 #include "server/connection/awaiting_replies.h"
 #include "server/connection/client_tracking.h"
-#include "server/connection/read_barriers.h"
-#include "server/connection/read_run.h"
+#include "server/connection/pipeline_state.h"
 #include "server/connection/reply_queue.h"
 #include "server/connection/subscriptions.h"
 #include "server/connection/transaction.h"
@@ -252,13 +251,7 @@ class Session final : public StreamHandler, public Caller {
   StrictOrder order{};           // as set by CONSISTENCY ORDER, the user or the setting
   bool strict_order = false;     // what `order` means for the command at hand
 
-  // In a cluster: its latest commands that could not run in place because they followed a request.
-  uint16_t detours = 0;
-  // Its commands before this one are forwarded singly, because a bundle had large replies.
-  uint64_t bundles_from = 0;
-  // Before this command its pushes end their bundles, because one has met a blocked client.
-  uint64_t inner_pushes_from = 0;
-
+  PipelineState pipeline;  // in a cluster
   Progress progress;
 
   // --- output ---------------------------------------------------------------------------------
@@ -300,11 +293,6 @@ class Session final : public StreamHandler, public Caller {
   [[nodiscard]] uint64_t next_command() const { return reader_.dropped() + progress.executed; }
 
   [[nodiscard]] uint64_t input_end() const { return reader_.dropped() + reader_.commands().size(); }
-
-  // Only ReplicaReader uses these. Null until the first read that may need a barrier.
-  std::unique_ptr<ReadBarriers> read_barriers;
-  // Only ReadRuns changes this. Null until the first pipeline that it examines.
-  std::unique_ptr<ReadRun> read_run;
 
   // The buffered commands that server/routing/interleaved_reads.h has examined.
   struct {

@@ -1,11 +1,10 @@
-// The route of each kind of command, connection and placement.
-#include "routing/route.h"
-
+// The route of a lone command of each kind, for each connection and placement.
 #include <catch2/catch.hpp>
 #include <string_view>
 #include <vector>
 
 #include "admin/rows/rows.h"
+#include "routing/pipeline/planner.h"
 
 namespace quoris::server::route_test {
 namespace {
@@ -48,6 +47,8 @@ constexpr Answers kDeclined{.replica_read = ReplicaRead::declined};
 struct FixedProbe final : RouteProbe {
   [[nodiscard]] bool can_skip_primary() const override { return answers.can_skip_primary; }
 
+  [[nodiscard]] LocalKeys local_keys() const override { return {.are_readable = true}; }
+
   [[nodiscard]] ReplicaRead replica_read() const override { return answers.replica_read; }
 
   Answers answers;
@@ -63,12 +64,17 @@ struct Row {
 
 void check_rows(const std::vector<Row>& rows) {
   static const command::CommandTable table(command_families());
+  static const FactTable facts(table);
+  const KeyLayout layout;
+  const resp::RequestReader no_input;
   for (const Row& row : rows) {
     INFO("row " << &row - rows.data() << ": " << row.command);
     FixedProbe probe;
     probe.answers = row.answers;
-    CHECK(route_name(choose_route(*table.find(row.command), row.policy, row.placement, probe)) ==
-          row.route);
+    const PipelineWindow window(facts, {.key_layout = layout, .partitions = 512}, no_input, 0,
+                                facts.look_up({&row.command, 1}));
+    const Situation situation{.policy = row.policy, .placement = row.placement};
+    CHECK(route_name(next_step(window, situation, probe).route) == row.route);
   }
 }
 
