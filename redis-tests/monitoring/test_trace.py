@@ -117,6 +117,15 @@ class TraceOfACluster(ClusterTest):
             client.call("CONSISTENCY", "ONE")
             assert_route(client, "in place", b"3", "GET", "routed")
 
+    def test_the_head_of_a_pipeline_shows_its_step(self):
+        primary, other, _ = self.shared.primary_first("head")
+        for node, route in ((primary, "segment"), (other, "bundle")):
+            with node.client() as client:
+                traced, second = client.pipeline([("TRACE", "SET", "head", 1), ("INCR", "head")])
+            reply, lines = traced.plain()
+            self.assertEqual((reply, second.plain()), (b"OK", 2))
+            self.assertRegex(b" ".join(lines).decode(), f"route: {route} .*execution finished")
+
     def test_a_pipeline_around_it_keeps_its_order(self):
         incr = ("INCR", "piped")
         with self.shared.primary_of("piped").client() as client:

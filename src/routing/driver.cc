@@ -270,6 +270,15 @@ void Driver::send_all(Session& session, std::vector<Request> parts,
   }
 }
 
+bool Driver::send_validation(Session& session, std::vector<Request> checks,
+                             std::function<void(std::vector<Response>&&)> ended) {
+  QUORIS_ASSERT(!checks.empty());
+  if (!checks.front().command.batched.empty() && !requests().may_batch_reads()) return false;
+  for (Request& check : checks) check.is_part_of_read = true;
+  send_all(session, std::move(checks), std::move(ended));
+  return true;
+}
+
 void Driver::forward(Session& session, Request&& request) {
   const SlotId slot = connections_.replies().open_slot(session);
   const uint64_t now_ns = exec_.dispatcher().clock_ns();
@@ -520,19 +529,15 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
 // Pipelined reads validate side by side. Only their ends are ordered.
 void Driver::validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks) {
   if (checks.empty()) return requests().note_answered(run->ticket);
-  // The node may have stored a hint since the first round. The plan then repeats the read
-  // unbatched.
-  if (!checks.front().command.batched.empty() && !requests().may_batch_reads()) {
-    run->responses.front().outcome = Outcome::refused;
-    return requests().note_answered(run->ticket);
-  }
-  for (Request& check : checks) check.is_part_of_read = true;
-  send_all(session, std::move(checks), [this, run, round = run->round](Responses verdicts) {
+  const auto on_verdicts = [this, run, round = run->round](Responses verdicts) {
     if (run->plan == nullptr || run->round != round) return;
     shared_.tracer().note(run->trace, "validation of the snapshot answered");
     run->responses.insert(run->responses.end(), verdicts.begin(), verdicts.end());
     requests().note_answered(run->ticket);
-  });
+  };
+  if (send_validation(session, std::move(checks), on_verdicts)) return;
+  run->responses.front().outcome = Outcome::refused;  // the plan then repeats the read unbatched
+  requests().note_answered(run->ticket);
 }
 
 void Driver::await_writes(const RunPtr& run, Session& session) {

@@ -75,6 +75,11 @@ class Driver {
   void send_all(Session& session, std::vector<Request> parts,
                 std::function<void(std::vector<Response>&&)> ended);
 
+  // Like send_all(), for the validation of a snapshot. Returns false instead if it is batched, and
+  // this node has stored a hint since the first round.
+  [[nodiscard]] bool send_validation(Session& session, std::vector<Request> checks,
+                                     std::function<void(std::vector<Response>&&)> ended);
+
   // Resumes the plans that wait for the next event loop turn. REQUIRES: no command is running.
   void begin_turn();
 

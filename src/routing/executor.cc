@@ -195,21 +195,21 @@ bool Executor::validates(RemoteRequestReader& request, std::span<const DbIndex> 
   const ReadStamp stamp = request.stamp().value_or(ReadStamp());
   if (stamp.source == 0) [[likely]]
     return false;
-  if (stamp.source != primary_stamp().source &&
-      !QUORIS_PLANTED("reads: another primary validates a stamp")) {
-    return true;
-  }
   request.words(arguments_);
   const command::Command* const command = find_command();
   if (command == nullptr || command->spec->split != command::Split::by_key) return true;
-  if (are_unchanged(split_words(*command, arguments_), databases, stamp.moment))
+  if (are_unchanged(split_words(*command, arguments_), databases, stamp))
     reply = kUnchangedReply;
   return true;
 }
 
 bool Executor::are_unchanged(std::span<const std::string_view> keys,
-                             std::span<const DbIndex> databases, uint64_t moment) {
-  if (runtime_.replication()->requests().has_changed(keys, moment)) return false;
+                             std::span<const DbIndex> databases, ReadStamp stamp) {
+  if (stamp.source != primary_stamp().source &&
+      !QUORIS_PLANTED("reads: another primary validates a stamp")) {
+    return false;
+  }
+  if (runtime_.replication()->requests().has_changed(keys, stamp.moment)) return false;
   // The read has removed the keys that had expired by then. A later expiry is a change too.
   for (size_t i = 0; i < keys.size(); ++i) {
     store::Keyspace& keyspace = storage_.store().db(databases[std::min(i, databases.size() - 1)]);
@@ -349,16 +349,20 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
   if (shared_.spools().serve(request, partitions, reply)) return;
-  if (request.kind() == RemoteRequestKind::search_part) {
-    TracedRuns& runs = shared_.tracer().runs();
-    const uint64_t traced =
-        request.trace() == 0 ? 0 : runs.begin(origin_, request.trace(), partitions[0]);
-    shared_.search_service().serve(origin_, partitions, request.word(), reply);
-    if (traced == 0) return;
-    // The data path doesn't report when the reply to a batched read leaves.
-    runs.end(traced, false);
-    return runs.note_answered(runs.take_last());
-  }
+  TracedRuns& runs = shared_.tracer().runs();
+  const uint64_t traced =
+      request.trace() == 0 ? 0 : runs.begin(origin_, request.trace(), partitions[0]);
+  run_batched(request, partitions, reply);
+  if (traced == 0) return;
+  // The data path doesn't report when the reply to a batched read leaves.
+  runs.end(traced, false);
+  runs.note_answered(runs.take_last());
+}
+
+void Executor::run_batched(RemoteRequestReader& request, std::span<const PartitionIndex> partitions,
+                           std::string& reply) {
+  if (request.kind() == RemoteRequestKind::search_part)
+    return shared_.search_service().serve(origin_, partitions, request.word(), reply);
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();

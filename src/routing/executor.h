@@ -114,8 +114,10 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool validates(RemoteRequestReader& request, std::span<const DbIndex> databases,
                                std::string& reply);
   [[nodiscard]] bool are_unchanged(std::span<const std::string_view> keys,
-                                   std::span<const DbIndex> databases, uint64_t moment);
-  // Runs or validates the reads, whose keyspaces are in `databases_`. Returns the answer.
+                                   std::span<const DbIndex> databases, ReadStamp stamp);
+  void run_batched(RemoteRequestReader& request, std::span<const PartitionIndex> partitions,
+                   std::string& reply);
+  // Runs the reads, whose keyspaces are in `databases_`. Returns the answer.
   [[nodiscard]] std::string serve_read_run(RemoteRequestReader& request, ForwardedCaller& caller);
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.

@@ -30,9 +30,8 @@ std::string Executor::serve_read_run(RemoteRequestReader& request, ForwardedCall
   request.words(keys);
   if (keys.size() != databases_.size()) return {};
   if (const uint64_t source = request.number(); source != 0) {
-    const uint64_t moment = request.number();
-    const bool is_valid = request.is_good() && source == primary_stamp().source &&
-                          are_unchanged(keys, databases_, moment);
+    const ReadStamp stamp{.source = source, .moment = request.number()};
+    const bool is_valid = request.is_good() && are_unchanged(keys, databases_, stamp);
     return std::string(is_valid ? kUnchangedReply : "");
   }
   // The run may fail, so the client's node counts the calls.

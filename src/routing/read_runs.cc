@@ -11,7 +11,10 @@
 #include "cluster/member/replication.h"
 #include "routing/driver.h"
 #include "routing/merging.h"
+#include "routing/pipeline/planner.h"
 #include "routing/remote_request.h"
+#include "routing/snapshot_validation.h"
+#include "routing/tracing/tracer.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
@@ -23,8 +26,6 @@ namespace {
 bool is_split_by_key(const command::Command& command) {
   return command.spec->split == command::Split::by_key;
 }
-
-bool is_answered(const Response& response) { return response.outcome == member::Outcome::done; }
 
 }  // namespace
 
@@ -41,7 +42,7 @@ struct ReadRuns::Sent {
     std::vector<PartitionIndex> partitions = {};  // of each key
     std::vector<std::string_view> keys = {};      // valid until the first round is sent
     std::vector<uint32_t> indexes = {};           // of each key, among those of the run
-    std::string check = {};                       // the validation, without its stamp
+    std::string check = {};                       // a read of the keys, for their validation
   };
 
   struct Command {
@@ -114,21 +115,22 @@ void ReadRuns::send(Session& session, std::span<const Read> reads) {
     }
   }
   sent->replies.resize(read_of_key.size());
-  // The map check of the validation covers both rounds. One primary reads its keys at one moment.
-  const Level level = sent->parts.size() > 1 ? Level::strong : session.consistency.read;
   std::vector<Request> requests;
   requests.reserve(sent->parts.size());
   for (Sent::Part& part : sent->parts) {
     RemoteRequestWriter content(RemoteRequestKind::read_run, session);
     content.words(part.keys);
-    part.check = content.bytes();
     content.number(0);
     for (const uint32_t index : part.indexes) {
       const Read& read = *read_of_key[index];
       content.word(read.command->spec->name);
       content.words(read.arguments.subspan(1 + read.keys.size()));
     }
-    requests.push_back(part_request(level, part.partitions, content.take()));
+    requests.push_back(part_request(session.consistency.read, part.partitions, content.take()));
+    if (sent->parts.size() == 1) break;  // one primary reads its keys at one moment
+    rely_on_validation(requests.back());
+    part.keys.insert(part.keys.begin(), "EXISTS");
+    part.check = encode_command(session, part.keys);
   }
   parts_.driver.send_all(session, std::move(requests),
                          [this, sent](Responses responses) { validate(sent, responses); });
@@ -141,27 +143,23 @@ void ReadRuns::validate(const SentPtr& sent, Responses responses) {
   checks.reserve(responses.size());
   for (size_t i = 0; i < responses.size(); ++i) {
     Sent::Part& part = sent->parts[i];
-    if (!is_answered(responses[i])) return end(*sent, false);
+    if (responses[i].outcome != member::Outcome::done) return end(*sent, false);
     std::optional<ReadRunAnswer> answer = decode_fields<ReadRunAnswer>(responses[i].reply);
     if (!answer || answer->replies.size() != part.indexes.size()) return end(*sent, false);
     for (size_t key = 0; key < part.indexes.size(); ++key) {
       sent->replies[part.indexes[key]].reply = std::move(answer->replies[key]);
     }
-    append_fields(part.check, answer->source);
-    append_fields(part.check, answer->moment);
-    checks.push_back(
-        part_request(session->consistency.read, part.partitions, std::move(part.check)));
+    if (responses.size() == 1) return end(*sent, true);
+    checks.push_back(validation_request(
+        part_request(session->consistency.read, part.partitions, std::move(part.check)),
+        {.source = answer->source, .moment = answer->moment}));
   }
-  if (checks.size() == 1) return end(*sent, true);
-  // The node may have stored a hint since the first round.
-  if (!parts_.replication.requests().may_batch_reads()) return end(*sent, false);
-  parts_.driver.send_all(*session, std::move(checks), [this, sent](Responses verdicts) {
-    const auto is_unchanged = [](const Response& verdict) {
-      return is_answered(verdict) && (verdict.reply == kUnchangedReply ||
-                                      QUORIS_PLANTED("reads: a run ignores its validation"));
-    };
-    end(*sent, std::ranges::all_of(verdicts, is_unchanged));
-  });
+  const auto on_verdicts = [this, sent](Responses verdicts) {
+    if (is_valid_snapshot(verdicts)) return end(*sent, true);
+    QUORIS_REACHED("server: a run of reads fails its validation");
+    end(*sent, QUORIS_PLANTED("reads: a run ignores its validation"));
+  };
+  if (!parts_.driver.send_validation(*session, std::move(checks), on_verdicts)) end(*sent, false);
 }
 
 Session* ReadRuns::waiter_of(const Sent& sent) const {
@@ -196,14 +194,20 @@ void ReadRuns::end(Sent& sent, bool is_valid) {
 
 // --- replying -----------------------------------------------------------------------------------
 
+// A long script ends the wait of all sessions.
+bool ReadRuns::awaits_replies(Session& session) {
+  session.awaits_barrier = session.pipeline.run->replies.empty();
+  return session.awaits_barrier;
+}
+
 Routed ReadRuns::take(Session& session, const command::Command& command, Arguments arguments,
                       resp::ReplyWriter& reply) {
   ReadRun& run = *session.pipeline.run;
   QUORIS_ASSERT(session.next_command() - run.first < run.end - run.first);
-  // A long script ends the wait of all sessions.
-  if (run.replies.empty()) {
-    session.awaits_barrier = true;
-    return Routed::later;
+  if (awaits_replies(session)) return Routed::later;
+  if (parts_.tracer.is_between()) [[unlikely]] {
+    parts_.tracer.note_route(route_name(Route::read_run));
+    parts_.tracer.note_wait(run.began_ns, "the primaries have answered the run");
   }
   const std::string bytes = std::move(run.replies[session.next_command() - run.first]);
   if (is_split_by_key(command)) {

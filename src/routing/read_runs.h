@@ -31,9 +31,9 @@ class Driver;
 class Exec;
 class Runtime;
 class Session;
+class Tracer;
 
-// A primary's answer to the first round of RemoteRequestKind::read_run. It is empty instead if the
-// primary declines.
+// A primary's answer to RemoteRequestKind::read_run. It is empty instead if the primary declines.
 struct ReadRunAnswer {
   uint64_t source = 0;  // of the ReadStamp
   uint64_t moment = 0;
@@ -54,9 +54,14 @@ class ReadRuns {
     Exec& exec;
     member::Replication& replication;
     Driver& driver;
+    Tracer& tracer;
   };
 
   explicit ReadRuns(const Parts& parts);
+
+  // Pauses the session, and returns true, if its run is still open.
+  // REQUIRES: PipelineState::is_in_run().
+  [[nodiscard]] static bool awaits_replies(Session& session);
 
   // Writes the reply of the session's next command, or pauses the session.
   // REQUIRES: PipelineState::is_in_run().

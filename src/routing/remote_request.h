@@ -71,8 +71,8 @@ enum class RemoteRequestKind : uint8_t {
   // A `command` and a `transaction` after ask_for_stay(). kind() reports them as those.
   observed_command = 27,
   observed_transaction = 28,
-  // Only as a batched read (read_runs.h). The content is the keys, and then either 0 and each key's
-  // command name and further arguments, or the ReadStamp to validate.
+  // Only as a batched read (read_runs.h). The content is the keys, 0, and each key's command name
+  // and further arguments. Release 0.7.0 also sends the keys and a ReadStamp, to validate them.
   read_run = 29,
   acknowledgements = 30,  // no content; the reply is a member::HeldAcknowledgements
 };

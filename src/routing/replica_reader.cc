@@ -180,13 +180,11 @@ LocalKeys ReplicaReader::find(Session& session, const Facts& read) {
   const uint64_t number = session.next_command();
   barrier_ = session.pipeline.barriers->find(number);
   if (barrier_ != nullptr) return {.are_readable = true, .has_barrier = true};
-  const topology::ClusterMap& map = parts_.runtime.cluster()->map();
   // A busy client would always have commands that wait, and so delay its dismissal.
   return {.are_readable = !session.is_dismissed,
           .is_split = is_split_,
           .is_led_here = is_led_here_,
-          .was_held = session.pipeline.barriers->was_held(number),
-          .has_all_partitions = map.members.size() <= map.replication_in_force};
+          .was_held = session.pipeline.barriers->was_held(number)};
 }
 
 ReplicaRead ReplicaReader::check(Session& session, const command::Command& command) {

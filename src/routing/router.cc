@@ -8,14 +8,10 @@
 #include "base/assert.h"
 #include "base/invariant.h"
 #include "base/planted.h"
-#include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
-#include "command/scan_options.h"
-#include "routing/client_address.h"
 #include "routing/command_order.h"
-#include "routing/interleaved_reads.h"
 #include "routing/large_swap.h"
 #include "routing/messages/message_plan.h"
 #include "routing/pipeline/session_window.h"
@@ -25,7 +21,6 @@
 #include "routing/search/search_service.h"
 #include "routing/shared_data.h"
 #include "routing/slot_checks.h"
-#include "routing/sort_patterns.h"
 #include "routing/tracing/tracer.h"
 #include "routing/transaction_plans.h"
 #include "search/schema/errors.h"
@@ -43,9 +38,6 @@ using member::Work;
 
 namespace {
 
-// More than the locks and mutations of a transaction need for a key, besides its name and value.
-constexpr size_t kKeyOverheadMax = 256;
-
 // Returns true if the command can neither write, nor publish, nor block its connection.
 bool only_replies(const command::Command& command) {
   return !command.may_change_data() && !command.has(command::blocking) &&
@@ -57,19 +49,6 @@ bool is_keyless_write(const command::Command& command) {
   const command::Split split = command.spec->split;
   return split != command::Split::none && split != command::Split::by_key &&
          command.may_change_data();
-}
-
-// The definitions are in partition 0, and no client is redirected there. Dropping an index may
-// delete documents in all partitions. A query runs in slices, and so never in place.
-KeyPlacement place_search(const member::Replication& replication, const command::Command& command) {
-  const member::Requests& requests = replication.requests();
-  const bool is_query = is_index_query(command);
-  return {.spread =
-              is_query && replication.partitions() > 1 ? KeySpread::indexed : KeySpread::unsharded,
-          .has_replica = requests.read_role(PartitionIndex{0}) != member::ReadRole::none,
-          .is_primary = !is_query && requests.is_primary(PartitionIndex{0}),
-          .is_cut_off = replication.is_cut_off(),
-          .is_sequenced = replication.partitions() > 1 && drops_index(command)};
 }
 
 void remember_step(Session& session, const PipelineStep& step) {
@@ -105,6 +84,11 @@ class Router::Probe final : public RouteProbe {
     return requests().read_role(partition) != member::ReadRole::none;
   }
 
+  [[nodiscard]] bool has_all_partitions() const override {
+    const topology::ClusterMap& map = router_.runtime_.cluster()->map();
+    return map.members.size() <= map.replication_in_force;
+  }
+
   [[nodiscard]] bool finds_data(PartitionIndex partition) const override {
     return router_.in_place_.finds_data(call_, partition);
   }
@@ -116,7 +100,7 @@ class Router::Probe final : public RouteProbe {
     return {
         .room = router_.shared_.backpressure().room_for(session),
         .has_open_writes = session.open_writes > 0,
-        .is_nested = router_.storage_.outbox().is_open() || router_.shared_.tracer().is_between(),
+        .is_nested = router_.storage_.outbox().is_open(),
         .is_slots_client = runtime.client_mode(session.port) == ClusterClientMode::slots,
         .is_tracking = session.tracking() != nullptr && session.tracking()->is_on,
         .is_dismissed = session.is_dismissed,
@@ -124,7 +108,7 @@ class Router::Probe final : public RouteProbe {
         .may_batch_reads = router_.has_transactions(session) &&
                            runtime.values().atomic_multi_key_commands != AtomicCommands::yes &&
                            requests().may_batch_reads(),
-        .avoids_runs = number < session.pipeline.runs_from,
+        .avoids_runs = number < session.pipeline.runs_from || router_.shared_.tracer().is_between(),
         .avoids_bundles = number < session.pipeline.bundles_from,
         .is_contended = number < session.pipeline.contended_until};
   }
@@ -136,6 +120,12 @@ class Router::Probe final : public RouteProbe {
 
   [[nodiscard]] bool may_start(const member::OrderedWork& work) const override {
     return requests().may_start(raw(call_.session.id()), work);
+  }
+
+  [[nodiscard]] bool may_join_transactions(const Facts& facts) const override {
+    return sequencing_of(call_.session, *facts.command, facts.arguments) ==
+               member::Sequencing::always &&
+           !requests().is_silent(PartitionIndex{0});
   }
 
   [[nodiscard]] bool is_behind_request(PartitionIndex partition) const override {
@@ -164,7 +154,7 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       waits_(runtime, connections, exec, shared, *this),
       hinted_handoff_(runtime, storage, driver_, exec, replication),
       reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer(), facts_}),
-      read_runs_({runtime, connections, exec, replication, driver_}),
+      read_runs_({runtime, connections, exec, replication, driver_, shared.tracer()}),
       in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared, facts_},
                 [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
                   return request_of(call.session, work, call.command, call.arguments);
@@ -414,12 +404,16 @@ std::optional<Router::Call> Router::call_of(Session& session, Arguments argument
 }
 
 bool Router::waits_before_trace(Session& session, Arguments inner) {
+  if (session.pipeline.is_in_run(session.next_command())) return ReadRuns::awaits_replies(session);
   const std::optional<Call> call = call_of(session, inner);
-  if (!call) return false;
+  if (!call || !call->command.has(command::readonly)) return false;
+  choose_order(session, true);
   const PipelineWindow window = window_of(*call);
-  const PipelineStep step = plan_local_read(window, session.strict_order, Probe(*this, *call, true));
+  const PipelineStep step = next_step(window, situation_of(*call), Probe(*this, *call, true));
   remember_step(session, step);
-  return stays_in_input(step.route) && begin_wait(step, window, session);
+  if (!stays_in_input(step.route) || !begin_wait(step, window, session)) return false;
+  ReplicaReader::after_route(session, call->command, step.route);
+  return true;
 }
 
 void Router::write_error(Route route, const KeyPlacement& placement, Session& session,
@@ -469,7 +463,7 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
   if (session.strict_order && !driver_.may_start(session, Work::local_read)) return false;
   return !session.policy.has_fixed_routes && driver_.may_start(session, Work::batched_read) &&
-         !shared_.tracer().is_between() && replication_.requests().may_batch_reads();
+         replication_.requests().may_batch_reads();
 }
 
 ConnectionPolicy Router::policy_of(const Session& session, const command::Command& command) const {
@@ -488,26 +482,6 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
   policy.has_atomic_commands = atomic == AtomicCommands::yes;
   policy.skips_snapshots = atomic == AtomicCommands::never && session.order != StrictOrder::yes;
   return policy;
-}
-
-bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) {
-  // A snapshot would not follow the connection's open or uncertain work.
-  if (session.strict_order) return !driver_.may_start(session, Work::local_read);
-  // The read must not overtake a split read that may be sent again.
-  const bool is_nested = storage_.outbox().is_open() || shared_.tracer().is_between();
-  if (is_nested || !driver_.may_start(session, Work::command)) return false;
-  const member::Requests& requests = replication_.requests();
-  const auto is_remote = [&](std::string_view key) {
-    return requests.read_role(PartitionIndex{raw(runtime_.database_of(key))}) ==
-           member::ReadRole::none;
-  };
-  const uint64_t number = session.next_command();
-  // Two keys are enough to tell a node that lacks replicas from one that reads locally.
-  if (spread == KeySpread::several_slots && session.input_end() > number + 1 &&
-      std::ranges::any_of(keys.first(2), is_remote) && !requests.is_silent(PartitionIndex{0})) {
-    find_interleaved_reads(runtime_, session);
-  }
-  return number < session.interleaving.sequenced_end;
 }
 
 member::OrderedWork Router::request_work(const Session& session, PartitionIndex partition,
@@ -592,137 +566,6 @@ bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {
 void Router::finish_prefetching() {
   replication_.requests().prefetch(prefetched_);
   prefetched_.clear();
-}
-
-// --- the partition ------------------------------------------------------------------------------
-
-uint32_t Router::partitions() const { return runtime_.partitions(); }
-
-bool Router::has_transactions(const Session& session) const {
-  // Every holder of a fenced link must route alike, so this node's settings don't count for it.
-  if (session.policy.has_fixed_routes) return partitions() > 1 && session.link != nullptr;
-  return partitions() > 1 && runtime_.client_mode(session.port) != ClusterClientMode::slots &&
-         runtime_.cluster_databases().support != command::ClusterDatabases::Support::none;
-}
-
-bool Router::is_sequenced_for_link(const Session& session, const command::Command& command,
-                                   Arguments arguments) const {
-  if (!has_transactions(session) || needs_rules(command) || command.has(command::blocking)) {
-    return false;
-  }
-  LinkHooks& link = *session.link;
-  if (command.spec->split != command::Split::by_key) {
-    return has_one_key(command) && link.joins_transactions();
-  }
-  const bool is_whole = runtime_.values().atomic_multi_key_commands == AtomicCommands::yes &&
-                        arguments.size() > 1 + static_cast<size_t>(command.key_step);
-  return is_whole ? link.may_run_whole() : link.joins_transactions();
-}
-
-uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
-                                     Arguments arguments) const {
-  const uint64_t script = script_id(command, arguments);
-  // The link can't be redirected: its later commands may have run in the other partitions.
-  return script != 0 && !session.policy.has_fixed_routes && has_transactions(session) &&
-                 !Scripts::is_debugged(session, command)
-             ? script
-             : 0;
-}
-
-KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& policy,
-                                  const command::Command& command, Arguments arguments,
-                                  PlannedKey key) {
-  KeyPlacement placement;
-  // The dispatcher has usually found the partition already, to prefetch the key.
-  if (has_one_key(command) && command.first_key == static_cast<int>(key.argument)) [[likely]] {
-    placement.partition = PartitionIndex{raw(key.db)};
-  } else if (uses_indexes(command)) {
-    return place_search(replication_, command);
-  } else if (partitions() == 1) {
-    placement.spread = KeySpread::unsharded;
-  } else {
-    const KeyLocation keys = locate_keys(runtime_.key_layout(), command, arguments);
-    placement = {.spread = keys.spread,
-                 .slot = keys.slot,
-                 .partition = topology::partition_of(keys.slot, partitions())};
-  }
-  const member::Requests& requests = replication_.requests();
-  placement.has_replica = command.has(command::readonly) &&
-                          requests.read_role(placement.partition) != member::ReadRole::none;
-  placement.is_primary = requests.is_primary(placement.partition);
-  placement.is_cut_off = replication_.is_cut_off();
-  placement.may_block = may_block(command, arguments);
-  if (policy.routes_itself && !placement.is_primary && placement.spread <= KeySpread::one_slot) {
-    placement.is_moved = !is_replica_read(session, command, placement.partition) &&
-                         remote_primary(session, placement.partition);
-    if (has_one_key(command))
-      placement.slot =
-          runtime_.key_layout().slot_of(arguments[static_cast<size_t>(command.first_key)]);
-  }
-  const command::Split split = policy.has_transactions ? command.spec->split : command::Split::none;
-  if (split == command::Split::scan) {
-    placement.is_sequenced = command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0));
-  } else if (policy.has_fixed_routes) {
-    placement.is_sequenced =
-        !placement.is_cut_off && is_sequenced_for_link(session, command, arguments);
-  } else if (split == command::Split::by_key && command.may_change_data()) {
-    const size_t keys = arguments.size() / static_cast<size_t>(command.key_step);
-    placement.is_oversized =
-        keys * kKeyOverheadMax + total_length(arguments) > runtime_.values().transaction_size_limit;
-  } else if (split == command::Split::by_key) {
-    placement.is_interleaved = is_interleaved(session, placement.spread, arguments.subspan(1));
-  }
-  return placement;
-}
-
-bool Router::is_replica_read(const Session& session, const command::Command& command,
-                             PartitionIndex partition) const {
-  if (!session.is_readonly || command.may_change_data()) return false;
-  // GLIDE assumes that all slots of a master have the same replicas. So a replica port also
-  // serves the partitions that this node lacks.
-  const member::Member& cluster = *runtime_.cluster();
-  return session.port == ClientPort::slots_replica ||
-         topology::contains(cluster.map().partitions[raw(partition)].replicas, cluster.number());
-}
-
-std::optional<std::string> Router::remote_primary(const Session& session,
-                                                  PartitionIndex partition) const {
-  const member::Member& cluster = *runtime_.cluster();
-  if (cluster.map().partitions[raw(partition)].primary.node == cluster.number())
-    return std::nullopt;
-  const topology::ClientDirectory directory = directory_for(cluster, session);
-  const topology::Member* const master = cluster.map().find(directory.master_of(partition));
-  if (master == nullptr || master->number == cluster.number()) return std::nullopt;
-  return redirect_address(*master, directory.master_port(*master));
-}
-
-bool Router::lies_apart(const Session& session, const command::Command& command,
-                        Arguments arguments) const {
-  if (command.spec->handler == nullptr || has_one_key(command)) return false;
-  if (partitions() == 1 && !is_limited_before_split(runtime_, session)) return false;
-  if (has_transactions(session)) return false;
-  const auto keys = command::find_keys(command, arguments);
-  return keys && !are_in_one_slot(runtime_.key_layout(), *keys, arguments);
-}
-
-bool Router::lacks_memory_for(const Session& session, const command::Command& command,
-                              Arguments arguments) {
-  // The REPLICAOF link retries a transaction that its primary refuses, but not a broken one.
-  if (session.policy.is_preadmitted) return false;
-  if ((exec_.scripts().flags_of(command, arguments) & command::denyoom) == 0) return false;
-  MemoryLimit& memory = storage_.memory_limit();
-  const auto is_full = [&](std::string_view key) {
-    const DbIndex db = runtime_.database_of(key);
-    if (!memory.replicas_have_room(db)) return true;
-    const member::Member& cluster = *runtime_.cluster();
-    return topology::contains(cluster.map().partitions[raw(db)].replicas, cluster.number()) &&
-           !memory.make_room();
-  };
-  if (has_one_key(command)) return is_full(arguments[static_cast<size_t>(command.first_key)]);
-  const auto keys = command::find_keys(command, arguments);
-  return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
-           return is_full(arguments[key.position]);
-         });
 }
 
 // --- one request --------------------------------------------------------------------------------

@@ -148,12 +148,9 @@ class Router final : public CommandRouter {
                   Arguments arguments);
   [[nodiscard]] ConnectionPolicy policy_of(const Session& session,
                                            const command::Command& command) const;
-  [[nodiscard]] KeyPlacement placement_of(Session& session, const ConnectionPolicy& policy,
+  [[nodiscard]] KeyPlacement placement_of(const Session& session, const ConnectionPolicy& policy,
                                           const command::Command& command, Arguments arguments,
                                           PlannedKey key);
-  // Returns true if the split read is one of many that alternate with other commands, or has strict
-  // order and follows other work.
-  [[nodiscard]] bool is_interleaved(Session& session, KeySpread spread, Arguments keys);
   void scatter(Route route, Session& session, const command::Command& command, Arguments arguments);
   [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
   [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,

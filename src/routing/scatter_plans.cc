@@ -15,6 +15,7 @@
 #include "command/scan_options.h"
 #include "routing/merging.h"
 #include "routing/remote_request.h"
+#include "routing/snapshot_validation.h"
 
 namespace quoris::server {
 
@@ -163,9 +164,7 @@ class SplitPlan final : public Plan {
       read.validation = [this](std::span<Response> responses) { return validation_of(responses); };
       for (Request& part : read.requests) {
         stamp_request(part.command.content, {});
-        // This saves a map check. The one of the validation covers both rounds, whatever the clocks
-        // do.
-        if (part.command.read == Level::quorum) part.command.read = Level::strong;
+        rely_on_validation(part);
       }
     }
     return read;
@@ -178,20 +177,15 @@ class SplitPlan final : public Plan {
       return {};
     }
     for (size_t i = 0; i < responses.size(); ++i) {
-      member::Command& check = checks_[i].command;
-      stamp_request(check.content, take_stamp(responses[i].reply));
-      if (check.read == Level::all) check.read = Level::quorum;
-      checks_[i].counted.reset();
+      checks_[i] = validation_request(std::move(checks_[i]), take_stamp(responses[i].reply));
     }
     validated_ = responses.size();
     return std::exchange(checks_, {});
   }
 
   [[nodiscard]] bool is_valid(Responses responses) const {
-    const auto is_unchanged = [](const Response& check) { return check.reply == kUnchangedReply; };
-    if (std::ranges::all_of(responses.last(validated_), is_unchanged)) return true;
-    QUORIS_REACHED("server: a snapshot read fails its validation");
-    return QUORIS_PLANTED("reads: a split read ignores its validation");
+    return is_valid_snapshot(responses.last(validated_)) ||
+           QUORIS_PLANTED("reads: a split read ignores its validation");
   }
 
   [[nodiscard]] step::Reply merge(Responses responses) const {

@@ -68,16 +68,9 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
 }
 
 TEST_CASE("order: the search finds a run of reads that is not validated", "[sim]") {
-  if (!kHasPlantedBugs) return;
-  // With five nodes, the client's node lacks replicas, and has to ask several primaries.
-  SimOptions options = options_of({"--search", "--scenario", "snapshot-reads", "--faults",
-                                   "slow_link", "--nodes", "5", "--replication-factor", "3",
-                                   "--partitions", "8", "--clients", "1", "--time", "12s"});
-  options.given.erase("follower");
-  options.given.erase("split");
-  options.plant = "reads: a run ignores its validation";
-  // About one seed in 20 finds it.
-  CHECK(seed_that_finds(options, {.checker = "snapshot-reads"}, {.count = 200, .likely = 5}));
+  check_fails_only_with({{"reads: a run ignores its validation", {.count = 5}}},
+                        options_of({"--search", "--scenario", "read-runs", "--time", "8s"}),
+                        {.checker = "read-runs"});
 }
 
 SimOptions local_reads() {

@@ -85,6 +85,19 @@ def check_outside_world(path, lines):
                 yield number, f"{what} outside src/net and src/main.cc: {found}"
 
 
+READ_AHEAD = re.compile(r"\bRequestReader\b|\bsession\w*(?:\.|->)(?:reader\(\)|progress\b)")
+WINDOW = ("src/routing/pipeline/window.h", "src/routing/pipeline/session_window.h")
+
+
+def check_read_ahead(path, lines):
+    """In routing, only the planner's window looks at a client's buffered commands."""
+    if not path.startswith("src/routing/") or path in WINDOW:
+        return
+    for number, line in enumerate(code_lines(lines), 1):
+        if READ_AHEAD.search(line):
+            yield number, "only PipelineWindow reads ahead in a client's input"
+
+
 SLEEP = re.compile(r"\bsleep_(?:for|until)\b|(?<![\w.:>])(?:u|nano)?sleep\s*\(")
 
 

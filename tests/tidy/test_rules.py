@@ -17,6 +17,20 @@ def found(check, path, text, *more):
     return [number for number, _ in check(path, text.split("\n"), *more)]
 
 
+class ReadAhead(unittest.TestCase):
+    TEXT = ("const auto& input = session.reader();\nresp::RequestReader copy;\n"
+            "next = session_->progress.executed + 1;\nRemoteRequestReader request(content);\n"
+            "router_.reader().wake_sessions();")
+
+    def test_routing_may_not_read_ahead(self):
+        self.assertEqual(found(rules.check_read_ahead, "src/routing/router.cc", self.TEXT),
+                         [1, 2, 3])
+
+    def test_the_window_and_other_modules_may(self):
+        for path in ("src/routing/pipeline/window.h", "src/server/exec/command_batches.cc"):
+            self.assertEqual(found(rules.check_read_ahead, path, self.TEXT), [])
+
+
 class Modules(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory()

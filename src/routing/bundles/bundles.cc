@@ -104,7 +104,7 @@ bool Bundles::append(const Facts& next) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  if (!is_next || !may_join_bundle(next, key_slot_) || !may_start(*session_, *next.command)) {
+  if (!is_next || !may_join_bundle(step_, next, key_slot_) || !may_start(*session_, *next.command)) {
     replies_.close_growing_slot();
     return false;
   }
@@ -142,7 +142,13 @@ void Bundles::on_close() {
   member::Requests& requests = parts_.shared.replication().requests();
   member::Command command = bundle->size() == 1 ? journal_.command_at(0) : journal_.bundle();
   if (is_sharded()) command.order.slot = key_slot_;
-  if (bundle->size() == 1) return requests.submit(std::move(command), callback_of(bundle, 0));
+  if (bundle->size() == 1) {
+    member::Ended ended = callback_of(bundle, 0);
+    // The timeline of TRACE takes a reply slot, so a traced command ends its bundle.
+    if (Tracer& tracer = parts_.shared.tracer(); tracer.is_between()) [[unlikely]]
+      ended = tracer.sent(command, std::move(ended));
+    return requests.submit(std::move(command), std::move(ended));
+  }
 
   QUORIS_REACHED("server: a pipeline is forwarded as a bundle");
   ++stats_.bundles;

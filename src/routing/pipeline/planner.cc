@@ -55,7 +55,7 @@ bool is_split_up(const command::Command& command, const ConnectionPolicy& policy
   if (policy.routes_itself) return false;
   if (policy.has_fixed_routes || placement.spread == KeySpread::malformed) return true;
   // Even a read of one key may have to follow the connection's other split reads.
-  if (!command.may_change_data()) return !placement.is_interleaved || policy.skips_snapshots;
+  if (!command.may_change_data()) return true;
   if (placement.spread == KeySpread::one_key) return false;
   return !policy.has_transactions || !policy.has_atomic_writes ||
          policy.levels.write < Level::quorum || placement.is_oversized ||
@@ -96,6 +96,42 @@ Route route_by_keys(const command::Command& command, const ConnectionPolicy& pol
 }
 
 bool is_quorum_or_strong(Level level) { return level == Level::quorum || level == Level::strong; }
+
+// --- split reads --------------------------------------------------------------------------------
+
+// Returns true if the split read is followed by commands with one key, and then by another split
+// read. At the sequencer they all share one batch.
+bool alternates_with_requests(const PipelineWindow& window, const RouteProbe& probe) {
+  for (size_t i = 0; i < std::min(window.size(), pipeline_limits::kReadsAheadMax); ++i) {
+    const Facts one = window[i];
+    if (!one.allows.segment || !one.command->arity_fits(one.arguments.size()) ||
+        !probe.may_join_transactions(one)) {
+      return false;
+    }
+    if (i == 0 || has_one_key(*one.command)) continue;
+    return i > 1 && one.allows.read_run && one.arguments.size() > 2;
+  }
+  return false;
+}
+
+// Returns true if a read of several slots becomes a transaction, instead of being split.
+bool is_better_sequenced(const PipelineWindow& window, const Situation& situation,
+                         const RouteProbe& probe) {
+  const ConnectionPolicy& policy = situation.policy;
+  if (situation.placement.spread != KeySpread::several_slots ||
+      window.front().command->may_change_data() || !policy.has_transactions ||
+      policy.has_fixed_routes || policy.skips_snapshots) {
+    return false;
+  }
+  // Its parts would not follow the connection's open or uncertain work.
+  if (policy.is_strict)
+    return !probe.may_start({.kind = member::Work::local_read, .order = {.is_strict = true}});
+  // Each such read would hold the pipeline for two round trips. But none may overtake a split read
+  // that may be sent again.
+  return situation.has_open_slots && window.size() > 2 && !probe.has_all_partitions() &&
+         probe.may_start({.kind = member::Work::command}) && !probe.conditions().is_nested &&
+         alternates_with_requests(window, probe);
+}
 
 // --- local reads --------------------------------------------------------------------------------
 
@@ -302,7 +338,11 @@ PipelineStep next_step(const PipelineWindow& window, const Situation& situation,
       probe.can_skip_primary()) {
     return {.route = Route::hint};
   }
-  const Route route = route_by_keys(command, policy, situation.placement);
+  Route route = route_by_keys(command, policy, situation.placement);
+  if ((route == Route::snapshot || route == Route::split) &&
+      is_better_sequenced(window, situation, probe)) {
+    route = Route::sequencer;
+  }
   PipelineStep step;
   if (is_first_choice && may_try_local_read(command, situation, route)) {
     step = plan_local_read(window, policy.is_strict, probe);
@@ -326,7 +366,7 @@ PipelineStep plan_local_read(const PipelineWindow& window, bool is_strict,
   if (!keys.are_readable) return {};
   if (!keys.has_barrier) {
     // A run would follow the barrier, and can take the local reads too.
-    if (is_strict && !keys.has_all_partitions && has_remote_read_ahead(window, probe)) return {};
+    if (is_strict && !probe.has_all_partitions() && has_remote_read_ahead(window, probe)) return {};
     // As requests, the parts of a split read would hold the connection too.
     if (!keys.is_split) {
       // Otherwise each read between the transactions of a pipeline would add a round trip.
@@ -370,7 +410,7 @@ bool suits_bundle(const command::Command& command, Eligibility allows, bool is_s
          (!is_sharded || command.may_change_data() || command.spec->split == command::Split::none);
 }
 
-bool may_join_bundle(const Facts& next, Slot slot) {
+bool may_join_bundle(const PipelineStep& /*step*/, const Facts& next, Slot slot) {
   return (next.key.slot == slot || QUORIS_PLANTED("bundles: a command of another slot joins")) &&
          is_small_with_one_key(next);
 }

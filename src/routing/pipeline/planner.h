@@ -88,7 +88,6 @@ struct KeyPlacement {
   bool is_cut_off = false;
   bool is_moved = false;        // a client that routes itself must ask another node
   bool is_oversized = false;    // the command may exceed `transaction-size-limit`
-  bool is_interleaved = false;  // see interleaved_reads.h
   bool may_block = false;       // see command_order.h
   bool has_writes = false;      // of an EXEC; known only if `is_cut_off`
   // It continues work of the sequencer: a transaction's SCAN cursor, or the link's transactions.
@@ -113,13 +112,13 @@ struct Situation {
 struct GroupingConditions {
   size_t room = 0;  // how many more commands the connection may have open
   bool has_open_writes = false;
-  bool is_nested = false;  // the command is inside another one, as in CONSISTENCY ONE GET k
+  bool is_nested = false;  // the command is inside CONSISTENCY, which has opened a batch
   bool is_slots_client = false;
   bool is_tracking = false;
   bool is_dismissed = false;
   bool is_rate_limited = false;
   bool may_batch_reads = false;  // this node may, and the connection may use the sequencer instead
-  // These are from PipelineState.
+  // These are from PipelineState. A command that is being traced can no longer begin a run either.
   bool avoids_runs = false;
   bool avoids_bundles = false;
   bool is_contended = false;
@@ -132,7 +131,6 @@ struct LocalKeys {
   bool is_split = false;           // the keys are in several partitions
   bool is_led_here = false;        // this node is the primary of all of them
   bool was_held = false;           // the command had arrived when barriers were last dropped
-  bool has_all_partitions = true;  // this node has a replica of each
 };
 
 enum class ReplicaRead : uint8_t { declined, waits, ready };
@@ -152,6 +150,9 @@ class RouteProbe {
 
   [[nodiscard]] virtual bool has_replica(PartitionIndex /*partition*/) const { return false; }
 
+  // Returns true if this node has a replica of each partition.
+  [[nodiscard]] virtual bool has_all_partitions() const { return true; }
+
   // Returns true if the blocking command would find data, and overtake no blocked client.
   [[nodiscard]] virtual bool finds_data(PartitionIndex /*partition*/) const { return false; }
 
@@ -162,6 +163,9 @@ class RouteProbe {
 
   // Returns true if the work need not wait for the connection's earlier work.
   [[nodiscard]] virtual bool may_start(const member::OrderedWork& /*work*/) const { return true; }
+
+  // Returns true if the command would be cheap at the sequencer, and the sequencer answers.
+  [[nodiscard]] virtual bool may_join_transactions(const Facts& /*command*/) const { return false; }
 
   // Returns true if the connection's open requests keep the command from running in place.
   [[nodiscard]] virtual bool is_behind_request(PartitionIndex /*partition*/) const { return false; }
@@ -191,7 +195,7 @@ class RouteProbe {
 [[nodiscard]] bool suits_bundle(const command::Command& command, Eligibility allows,
                                 bool is_sharded);
 // `slot` is unknown unless the cluster is sharded.
-[[nodiscard]] bool may_join_bundle(const Facts& next, Slot slot);
+[[nodiscard]] bool may_join_bundle(const PipelineStep& step, const Facts& next, Slot slot);
 
 struct BundleSize {
   size_t commands = 0;

@@ -103,6 +103,12 @@ void Tracer::note_local_read(uint64_t began_ns) {
   trace.barrier_us = since(trace);
 }
 
+void Tracer::note_wait(uint64_t began_ns, std::string_view what) {
+  Trace& trace = traces_.at(current_);
+  trace.came_ns = std::min(trace.came_ns, began_ns);
+  note(current_, what);
+}
+
 void Tracer::note_route(std::string_view name) {
   traces_.at(current_).notes.push_back({.what = "route: " + std::string(name)});
 }

@@ -66,6 +66,9 @@ class Tracer {
   // Records that the request reads the local replica, after a barrier that began at `began_ns`.
   void note_local_read(uint64_t began_ns);
 
+  // Records the end of a wait that began at `began_ns`, while the request was in the input buffer.
+  void note_wait(uint64_t began_ns, std::string_view what);
+
   // Records the route that the request has taken.
   void note_route(std::string_view name);
   // Records a step of a held trace. Does nothing if `number` is 0.

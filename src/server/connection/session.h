@@ -294,12 +294,6 @@ class Session final : public StreamHandler, public Caller {
 
   [[nodiscard]] uint64_t input_end() const { return reader_.dropped() + reader_.commands().size(); }
 
-  // The buffered commands that server/routing/interleaved_reads.h has examined.
-  struct {
-    uint64_t examined_end = 0;
-    uint64_t sequenced_end = 0;  // the split reads before this command go to the sequencer
-  } interleaving;
-
   // Parses what was left until it was known whether the client's AUTH succeeds.
   void parse_on() { parse(0); }
 

@@ -67,6 +67,7 @@ extern const ScenarioRow kPlatformStandbyScenario;
 extern const ScenarioRow kPlatformSurgeScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
+extern const ScenarioRow kReadRunsScenario;
 extern const ScenarioRow kReadyNodesScenario;
 extern const ScenarioRow kRenamesScenario;
 extern const ScenarioRow kRenewedTtlsScenario;
@@ -170,6 +171,7 @@ constexpr std::array kScenarioRows = {
     &kPlatformSurgeScenario,         //
     &kQueuesScenario,                //
     &kQuickRestartsScenario,         //
+    &kReadRunsScenario,              //
     &kReadyNodesScenario,            //
     &kRenamesScenario,               //
     &kRenewedTtlsScenario,           //

@@ -350,7 +350,7 @@ void Swarm::draw_scenarios() {
   const ScenarioRow* const standby = find_scenario("standby");
   const std::array apart = {find_scenario("large-transfers"), standby,
                             find_scenario("greedy-clients"), find_scenario("resending-clients"),
-                            find_scenario("sequencer-minority")};
+                            find_scenario("sequencer-minority"), find_scenario("read-runs")};
   for (const ScenarioRow* row : apart) {
     if (row == standby && !is_open("follower")) continue;
     if (options_.upgrade_from != nullptr || !rng(row->name).chance(row->permille)) continue;

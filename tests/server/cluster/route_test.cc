@@ -38,11 +38,13 @@ constexpr ConnectionPolicy kSlots{.levels = kOne.levels, .routes_itself = true};
 struct Answers {
   bool can_skip_primary = true;
   ReplicaRead replica_read = ReplicaRead::ready;
+  bool may_start = true;
 };
 
 constexpr Answers kNoHint{.can_skip_primary = false};
 constexpr Answers kWaits{.replica_read = ReplicaRead::waits};
 constexpr Answers kDeclined{.replica_read = ReplicaRead::declined};
+constexpr Answers kBehindWork{.may_start = false};
 
 struct FixedProbe final : RouteProbe {
   [[nodiscard]] bool can_skip_primary() const override { return answers.can_skip_primary; }
@@ -50,6 +52,10 @@ struct FixedProbe final : RouteProbe {
   [[nodiscard]] LocalKeys local_keys() const override { return {.are_readable = true}; }
 
   [[nodiscard]] ReplicaRead replica_read() const override { return answers.replica_read; }
+
+  [[nodiscard]] bool may_start(const member::OrderedWork& /*work*/) const override {
+    return answers.may_start;
+  }
 
   Answers answers;
 };
@@ -108,18 +114,18 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
       {"MGET", kDefault, {.spread = one_slot}, "split"},
       {"MGET", kDefault, {.spread = several_slots}, "snapshot"},
       {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "local replica"},
-      {"MGET", kDefault, {.spread = several_slots, .is_interleaved = true}, "sequencer"},
       {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "barrier", kWaits},
       {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "snapshot", kDeclined},
       {"MGET", kAll, {.spread = several_slots, .has_replica = true}, "snapshot"},
       {"MGET", kOne, {.spread = several_slots}, "split", kNoHint},
       {"MGET", kStrict, {.spread = several_slots, .has_replica = true}, "local replica"},
       {"MGET", kStrict, {.spread = several_slots}, "snapshot"},
-      {"MGET", kStrict, {.spread = several_slots, .is_interleaved = true}, "sequencer"},
+      {"MGET", kStrict, {.spread = several_slots}, "sequencer", kBehindWork},
       {"MGET", kStrict, {.spread = one_slot}, "primary"},
       {"MGET", kAtomic, {.spread = several_slots}, "sequencer"},
-      {"MGET", kNever, {.spread = several_slots, .is_interleaved = true}, "split"},
-      {"MGET", toggled(kNever, &ConnectionPolicy::is_strict), {.spread = several_slots}, "split"},
+      {"MGET", kNever, {.spread = several_slots}, "split", kBehindWork},
+      {"MGET", toggled(kNever, &ConnectionPolicy::is_strict), {.spread = several_slots}, "split",
+       kBehindWork},
       {"MGET", kSlots, {.spread = several_slots}, "cross slot"},
       {"EXISTS", kDefault, {.spread = several_slots}, "snapshot"},
       {"TOUCH", kDefault, {.spread = several_slots}, "snapshot"},

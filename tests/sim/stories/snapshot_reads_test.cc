@@ -72,6 +72,16 @@ TEST_CASE("snapshot reads: pipelined reads take no locks", "[sim][stories]") {
   CHECK(f.reader.replies() == "old, -WRONGTYPE, old");
 }
 
+TEST_CASE("snapshot reads: TRACE shows a run, and a batched read", "[sim][stories]") {
+  Fixture f;
+  f.reader.send_pipeline({"TRACE GET x", "GET y"});
+  CHECK_THAT(f.reader.replies(), Catch::Matchers::Matches("old .*route: read run.*, old"));
+  // The keys x and z are in two partitions of one primary.
+  const std::string batched = f.reader.ask("TRACE MGET x z");
+  CHECK_THAT(batched, Catch::Matchers::Matches("old nil .*route: snapshot.*execution finished.*"));
+  CHECK(batched.find("forwarded to") == batched.rfind("forwarded to"));
+}
+
 TEST_CASE("snapshot reads: with `never`, a read takes one round", "[sim][stories]") {
   Fixture f;
   f.reader.expect("CONSISTENCY ORDER RELAXED", "OK");

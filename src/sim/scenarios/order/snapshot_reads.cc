@@ -1,7 +1,7 @@
-// Scenario: MGET shows only states that have existed.
+// Scenarios: MGET shows only states that have existed, and pipelined reads never go back in time.
 //
 // A writer sets the keys of a chain in turn to 1, 2, 3 and so on, and waits for each reply. So the
-// highest value in a snapshot determines all others.
+// highest value in a snapshot determines all others, and is a lower bound for all later reads.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,23 +10,23 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/data/transport/peers.h"
 #include "sim/scenarios/client_scenario.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
 namespace {
 
-class SnapshotReadsScenario final : public ClientScenario {
+class ChainScenario : public ClientScenario {
  public:
   using ClientScenario::ClientScenario;
-
-  [[nodiscard]] std::string_view name() const override { return "snapshot-reads"; }
 
   void start() override {
     ScriptedClient& writer = add_client();
     writer.set_setup({{"CONSISTENCY", "QUORUM"}});
     for (const char* level : {"QUORUM", "QUORUM", "STRONG"}) {
-      readers_.emplace_back(&add_client())->set_setup({{"CONSISTENCY", level}});
+      readers_.emplace_back(&add_client())->set_setup(reader_setup(level));
     }
     repeat(writer, kPauseMaxUs, [this, &writer] {
       if (!writer.is_idle()) return;
@@ -37,16 +37,24 @@ class SnapshotReadsScenario final : public ClientScenario {
     });
   }
 
- private:
+ protected:
   static constexpr size_t kKeys = 3;
-  static constexpr size_t kWrites = 12;
-  static constexpr uint64_t kPauseMaxUs = 400'000;
   static constexpr uint64_t kDepthMax = 5;
 
   struct Chain {
     Words keys;
     ActivePeriod period = {};
   };
+
+  [[nodiscard]] virtual std::vector<Words> reader_setup(const char* level) const {
+    return {{"CONSISTENCY", level}};
+  }
+
+  virtual void read(ScriptedClient& client, Chain& chain) = 0;
+
+ private:
+  static constexpr size_t kWrites = 12;
+  static constexpr uint64_t kPauseMaxUs = 400'000;
 
   // A chain ends at its first error, because that write may take effect at any time.
   void write(ScriptedClient& client, Chain& chain, size_t value) {
@@ -61,7 +69,18 @@ class SnapshotReadsScenario final : public ClientScenario {
          });
   }
 
-  void read(ScriptedClient& client, Chain& chain) {
+  std::vector<ScriptedClient*> readers_;
+  std::deque<Chain> chains_;
+};
+
+class SnapshotReadsScenario final : public ChainScenario {
+ public:
+  using ChainScenario::ChainScenario;
+
+  [[nodiscard]] std::string_view name() const override { return "snapshot-reads"; }
+
+ private:
+  void read(ScriptedClient& client, Chain& chain) override {
     Words mget = {"MGET"};
     mget.insert(mget.end(), chain.keys.begin(), chain.keys.end());
     const bool is_interleaved = client.rng().chance(300);
@@ -94,12 +113,83 @@ class SnapshotReadsScenario final : public ClientScenario {
           fmt::format("MGET shows write {} without write {} ({})", newest, value, describe(mget)));
     }
   }
-
-  std::vector<ScriptedClient*> readers_;
-  std::deque<Chain> chains_;
 };
 
+// A run that is not validated fails here if one primary gets its part late.
+class ReadRunsScenario final : public ChainScenario {
+ public:
+  using ChainScenario::ChainScenario;
+
+  [[nodiscard]] std::string_view name() const override { return "read-runs"; }
+
+ private:
+  [[nodiscard]] std::vector<Words> reader_setup(const char* level) const override {
+    return {{"CONSISTENCY", level}, {"CONSISTENCY", "ORDER", "STRICT"}};
+  }
+
+  // Each key is read both before and after each other one.
+  void read(ScriptedClient& client, Chain& chain) override {
+    std::vector<Words> commands;
+    for (uint64_t i = 0, count = kKeys * client.rng().between(2, kDepthMax); i < count; ++i)
+      commands.push_back({"GET", chain.keys[i % kKeys]});
+    send(client, commands, [this, &client, &chain](const Replies& replies) {
+      for (const Reply& reply : replies) chain.period.add(reply);
+      check(chain, replies);
+      roam(client, replies);
+    });
+  }
+
+  void check(const Chain& chain, const Replies& replies) {
+    uint64_t newest = 0;
+    size_t newest_key = 0;
+    for (size_t i = 0; i < replies.size(); ++i) {
+      if (!replies[i].is_ok()) continue;
+      const size_t key = i % kKeys;
+      const uint64_t value = parse_uint64(replies[i].value.text).value_or(0);
+      // The key's next write is the first that this read has missed.
+      const uint64_t missed = value == 0 && key != 0 ? key : value + kKeys;
+      if (missed <= newest) {
+        complain_unless_lost(chain.keys[key], chain.period,
+                             fmt::format("a read of {} misses write {}, behind one of {} that shows "
+                                         "write {} ({})",
+                                         chain.keys[key], missed, chain.keys[newest_key], newest,
+                                         describe(replies[i])));
+      }
+      if (value <= newest) continue;
+      newest = value;
+      newest_key = key;
+    }
+  }
+};
+
+// Runs need a client's node that lacks some replicas.
+void configure_read_runs(SimRng& rng, SimOptions& options) {
+  if (!options.is_given("nodes")) options.nodes = rng.between(5, 6);
+  if (!options.is_given("replication-factor")) options.replication_factor = 3;
+  if (!options.is_given("partitions")) options.partitions = 16;
+  if (!options.is_given("faults")) options.fault_kinds.clear();
+  if (rng.chance(400)) {
+    for (const FaultKind kind : {FaultKind::slow_link, FaultKind::pause, FaultKind::kill})
+      add_fault(options, kind);
+  }
+  options.link.latency_us = rng.between(200, 1'000);
+  options.disk_latency_us = rng.between(200, 1'000);
+  options.has_fault_points = true;
+  options.favoured_fault_points.push_back(data::kLateFramesPoint);
+}
+
 }  // namespace
+
+extern constexpr ScenarioRow kReadRunsScenario = {
+    .name = "read-runs",
+    .help = "pipelined reads with strict order never go back in time, while some primaries lag",
+    .permille = 20,
+    .is_exclusive = true,
+    .allows_upgrade = true,
+    .configure = &configure_read_runs,
+    .make = &make_scenario<ReadRunsScenario>,
+    .allows_split = false,
+    .needs_larger_cluster = true};
 
 extern constexpr ScenarioRow kSnapshotReadsScenario = {
     .name = "snapshot-reads",
