@@ -27,6 +27,8 @@ enum class Feature : uint8_t {
   // Gates for rolling upgrades.
   slow_disk_reports,  // the message SlowDisk
   early_revocations,  // a member confirms a revocation while it loads its data
+  bundled_pops,       // blocking pops in bundles
+  pipelined_watches,  // placeholders for the versions of watched keys
 };
 
 // The version of project() in CMakeLists.txt.

@@ -147,6 +147,15 @@ bool is_stamped(RemoteRequestKind kind) {
 
 }  // namespace
 
+Executor::Executor(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
+    : runtime_(runtime),
+      storage_(storage),
+      exec_(exec),
+      shared_(shared),
+      transactions_(runtime, storage, exec, shared),
+      bundles_(runtime, storage, exec, shared),
+      placeholders_(runtime.env().timers) {}
+
 void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
                      ForwardedCaller& caller) {
   QUORIS_ASSERT(runtime_.knows_time());  // a node gets no lease before it knows the time
@@ -716,7 +725,7 @@ void Executor::read_watched(RemoteRequestReader& request, DbIndex db, WatchedKey
   const store::Keyspace& keyspace = storage_.store().db(db);
   for (uint64_t left = request.number(); left > 0 && request.is_good(); --left) {
     const std::string_view key = request.word();
-    watched.add(db, keyspace.hashed(key), store::Version{request.number()});
+    watched.add(db, keyspace.hashed(key), placeholders_.resolve(store::Version{request.number()}));
   }
 }
 
@@ -776,6 +785,10 @@ void Executor::tell_versions(RemoteRequestReader& request, std::span<const DbInd
     const store::HashedKey hashed = storage_.store().db(db).hashed(key);
     versions.push_back(
         raw(is_watch ? begin_watch(exec_, db, hashed) : version_now(exec_, db, hashed)));
+  }
+  if (!request.at_end()) {
+    uint64_t placeholder = request.number();
+    for (const uint64_t version : versions) placeholders_.add(placeholder++, store::Version{version});
   }
   reply = encode_fields(versions);
 }

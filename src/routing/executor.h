@@ -14,6 +14,7 @@
 #include "routing/bundles/bundle_runner.h"
 #include "routing/incoming_replies.h"
 #include "routing/incoming_requests.h"
+#include "routing/pipelined_watches.h"
 #include "routing/remote_request.h"
 #include "routing/transaction_runner.h"
 #include "server/exec/tracking/script_reads.h"
@@ -28,13 +29,7 @@ class WatchedKeys;
 
 class Executor final : public member::Executor {
  public:
-  Executor(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared)
-      : runtime_(runtime),
-        storage_(storage),
-        exec_(exec),
-        shared_(shared),
-        transactions_(runtime, storage, exec, shared),
-        bundles_(runtime, storage, exec, shared) {}
+  Executor(Runtime& runtime, Storage& storage, Exec& exec, SharedData& shared);
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
@@ -97,6 +92,8 @@ class Executor final : public member::Executor {
   [[nodiscard]] uint64_t take_traced() override;
   void on_answered(uint64_t run) override;
 
+  void report_tables(TableSizes& tables) const { placeholders_.report_tables(tables); }
+
  private:
   void breathe();
   void execute_admitted(PartitionIndex partition, std::string_view content, std::string& reply);
@@ -147,6 +144,7 @@ class Executor final : public member::Executor {
   SharedData& shared_;
   TransactionRunner transactions_;
   BundleRunner bundles_;
+  WatchPlaceholders placeholders_;
   IncomingRequests incoming_{runtime_, exec_};
   NodeNumber origin_{0};  // the sender of the running request
   Level write_level_ = Level::quorum;

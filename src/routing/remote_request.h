@@ -29,7 +29,9 @@ enum class RemoteRequestKind : uint8_t {
   // A MULTI/EXEC. Content: the count of watched keys, each key and version, then each command's
   // words. An empty word list means SELECT: the database and its watched keys follow.
   transaction = 2,
-  versions = 3,  // the keys whose versions WATCH needs
+  // The keys whose versions WATCH needs. The first key's placeholder may follow
+  // (pipelined_watches.h).
+  versions = 3,
   // A blocking command. The content is the requesting node's number with the deadline; then 0 for a
   // first attempt, or the awaited type plus 1 and the key for a retry; then the command's words. A
   // retry without words is a poll: it runs nothing, and its answer has `waits` set if the key is
@@ -58,8 +60,9 @@ enum class RemoteRequestKind : uint8_t {
   // One word each (spools/protocol.h).
   spool_read = 20,
   cut = 21,
-  // Commands that run one by one, in the layout of a `transaction` without watched keys. An older
-  // release reads that as an empty command. The reply is described in contract/bundle.h.
+  // Commands that run one by one, in the layout of a `transaction` without watched keys. With
+  // blocking pops it has one instead, which has no name, and their deadline as its version. The
+  // reply is described in contract/bundle.h.
   bundle = 22,
   // A `command` and a `stamped_read` after mark_as_part(). kind() reports them as `command`.
   part = 23,
@@ -93,6 +96,10 @@ inline constexpr std::string_view kInSyncReply = "1";
 // A blocking pop has a deadline in cluster time (ms), above these bits of the node number; 0: none.
 // If one of its keys was written after the deadline, the pop does not run, and its answer is late.
 inline constexpr unsigned kPopDeadlineShift = 16;
+// The time that a pop gets to reach its primary. A job that is pushed this soon after a hang-up can
+// be lost, and a slower pop on a busy queue costs another round trip.
+inline constexpr int64_t kPopDelayMinMs = 2;
+inline constexpr int64_t kPopDelayMaxMs = 50;
 
 // The answer to RemoteRequestKind::transaction.
 struct TransactionAnswer {

@@ -53,9 +53,9 @@ class Router final : public CommandRouter {
   [[nodiscard]] bool prefetch_if_local(const command::Command& command, DbIndex db) override;
   void finish_prefetching() override;
 
-  // Runs a blocking command anew, whose run in place a failover has undone. Then resumes its
-  // connection, and passes the reply to `ended`.
-  void run_lost_pop(SessionId id, const member::Command& pop, ReplyCallback ended);
+  // Runs a blocking command anew, whose run in place a failover has undone, or whose bundle was
+  // returned. Then resumes its connection, and passes the reply to `ended`.
+  void run_lost_pop(SessionId id, const member::Command& pop, bool was_undone, ReplyCallback ended);
 
   // Forwards DEBUG OBJECT to the key's primary.
   void debug_object(Session& session, std::string_view key);

@@ -4,8 +4,11 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/features.h"
 #include "routing/command_order.h"
+#include "routing/pipelined_watches.h"
 #include "routing/remote_request.h"
 #include "routing/router.h"
 #include "routing/search/search_service.h"
@@ -37,8 +40,14 @@ Routed Router::route_watch(const Call& call, resp::ReplyWriter& reply) {
       in_place_.run_watch(call)) {
     return Routed::away;
   }
-  driver_.run(session, plan_watch(storage_, session, call.arguments.subspan(1)), {},
-              WriteRank::plain, {Recording::Kind::local, &call.command, call.arguments});
+  const Arguments keys = call.arguments.subspan(1);
+  const bool is_pipelined =
+      may_pipeline_watch(window_of(call)) && !session.policy.has_fixed_routes &&
+      topology::supports(runtime_.cluster()->map(), topology::Feature::pipelined_watches);
+  driver_.run(session,
+              is_pipelined ? plan_pipelined_watch(storage_, driver_, session, keys)
+                           : plan_watch(storage_, session, keys),
+              {}, WriteRank::plain, {Recording::Kind::local, &call.command, call.arguments});
   return Routed::away;
 }
 

@@ -118,6 +118,7 @@ void SharedData::report_tables(TableSizes& tables) {
   tables.add("shared_table_updates", subscribers_.pending() + scripts_.pending());
   message_gate_.report_tables(tables);
   message_filter_.report_tables(tables);
+  executor_.report_tables(tables);
   router_.waits().report_tables(tables);
   router_.driver().report_tables(tables);
   router_.reader().report_tables(tables);

@@ -8,6 +8,7 @@
 
 #include "base/field_codec.h"
 #include "base/large_bytes.h"
+#include "base/planted.h"
 #include "cluster/member/replication.h"
 #include "routing/command_order.h"
 #include "routing/incoming_replies.h"
@@ -50,6 +51,22 @@ bool publishes_at_primary(Session& session) {
   const Transaction& transaction = *session.transaction();
   return !session.policy.orders_itself && has_data_command(transaction, true) &&
          std::ranges::none_of(transaction.queue, is_other_pubsub);
+}
+
+// Returns true if the only local commands are SELECTs that end in the session's database. Later
+// commands then need not know whether the transaction has run.
+bool keeps_database(const Runtime& runtime, Session& session) {
+  if (session.policy.orders_itself || session.tracking() != nullptr) return false;
+  DbIndex db = session.db;
+  bool has_only_selects = true;
+  session.transaction()->for_each([&](const command::Command& command, auto arguments) {
+    if (is_about_data(command)) return;
+    const std::optional<DbIndex> selected = selected_by(runtime, session, command, arguments);
+    has_only_selects = has_only_selects && selected;
+    db = selected.value_or(db);
+  });
+  return has_only_selects &&
+         (db == session.db || QUORIS_PLANTED("order: a command overtakes a queued SELECT"));
 }
 
 class WatchPlan final : public Plan {
@@ -113,7 +130,8 @@ class ExecPlan final : public Plan {
         may_redirect_(may_redirect),
         publishes_at_primary_(publishes_at_primary(session)),
         changes_session_(has_local_command(*session.transaction()) &&
-                         !publishes_in_lane(runtime, session)) {}
+                         !publishes_in_lane(runtime, session) &&
+                         !keeps_database(runtime, session)) {}
 
   // Later commands follow the request by the connection's order, and those of the REPLICAOF link by
   // their stamps. But none may start before the local commands have run, or overtake a redirect.
@@ -272,6 +290,11 @@ class ExecPlan final : public Plan {
         exec_.pubsub().set_muted(true);
         exec_.dispatcher().call(session_, command, arguments, {}, writer);
         exec_.pubsub().set_muted(false);
+      } else if (!is_about_data(command) && !holds_connection()) {
+        // The session may have selected another database since.
+        const DbIndex current = session_.db;
+        exec_.dispatcher().call(session_, command, arguments, {}, writer);
+        session_.db = current;
       } else if (!is_about_data(command)) {
         exec_.dispatcher().call_queued(session_, command, arguments, writer);
       } else if (remote != answer_.replies.end()) {

@@ -21,11 +21,6 @@ using member::Outcome;
 
 namespace {
 
-// The time that a pop gets to reach its primary. A job that is pushed this soon after a hang-up can
-// be lost, and a slower pop on a busy queue costs another round trip.
-constexpr int64_t kPopDelayMinMs = 2;
-constexpr int64_t kPopDelayMaxMs = 50;
-
 // With more keys, a retry checks the ACL only for the keys that it names, and XREAD polls several
 // streams with one request.
 constexpr size_t kFewKeysMax = 16;

@@ -8,14 +8,10 @@
 namespace quoris::server {
 namespace {
 
-// A new command that leaves this many elements needs no permit. Each permit takes a round trip, so
-// otherwise busy workers would keep queueing behind each other, however many jobs wait.
-constexpr uint64_t kElementsLeftMin = 8;
-
 void set_pop_count(PopDemand& demand, std::string_view word) {
   const int64_t count = parse_int64(word).value_or(0);
   demand.backlog =
-      count > 0 ? static_cast<uint64_t>(count) + kElementsLeftMin : PopDemand::kNoBacklog;
+      count > 0 ? static_cast<uint64_t>(count) + PopDemand::kElementsLeftMin : PopDemand::kNoBacklog;
   demand.count = count > 0 && count < ReportedWaiter::kAll ? static_cast<uint32_t>(count)
                                                            : ReportedWaiter::kAll;
 }

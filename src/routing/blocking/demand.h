@@ -14,6 +14,9 @@ namespace quoris::server {
 
 struct PopDemand {
   static constexpr uint64_t kNoBacklog = UINT64_MAX;
+  // A new command that leaves this many elements needs no permit. Each permit takes a round trip,
+  // so otherwise busy workers would keep queueing behind each other, however many jobs wait.
+  static constexpr uint64_t kElementsLeftMin = 8;
 
   std::vector<std::string_view> keys{};  // by priority; empty if the command takes nothing
   store::Type type = store::Type::list;

@@ -9,6 +9,10 @@
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/contract/bundle.h"
 #include "cluster/member/member.h"
+#include "command/errors.h"
+#include "routing/blocking/demand.h"
+#include "routing/bundles/bundled_pops.h"
+#include "routing/declining_blocker.h"
 #include "routing/pipeline/facts.h"
 #include "routing/shared_data.h"
 #include "server/exec/exec.h"
@@ -28,7 +32,7 @@ constexpr uint64_t kBundleReplyBytesMax = uint64_t{256} << 10;
 
 bool may_return_data(const command::Command& command, std::span<const std::string_view> arguments) {
   // Among the bundled writes that add data, only SET with the option GET returns any.
-  if (command.has(command::denyoom)) {
+  if (command.has(command::denyoom) && !command.has(command::blocking)) {
     const auto is_get = [](std::string_view word) { return equals_ignoring_case(word, "GET"); };
     return arguments.size() > 3 && std::ranges::any_of(arguments.subspan(3), is_get);
   }
@@ -57,7 +61,8 @@ size_t bytes_of_named_fields(const store::HashView& hash,
 size_t estimate_reply(const command::Command& command, std::span<const std::string_view> arguments,
                       const store::Entry& entry, size_t repeats) {
   const bool returns_few =
-      command.has(command::fast) && (command.has(command::readonly) || arguments.size() == 2);
+      command.has(command::blocking) ||
+      (command.has(command::fast) && (command.has(command::readonly) || arguments.size() == 2));
   if (!returns_few || !entry.is_large() || entry.type() == store::Type::string) {
     return entry.memory();
   }
@@ -68,7 +73,10 @@ size_t estimate_reply(const command::Command& command, std::span<const std::stri
   if (entry.type() == store::Type::list) {
     const store::ListView list(entry);
     if (repeats >= list.size()) return 0;
-    return list.at(command.spec->name == "LPOP" ? repeats : list.size() - 1 - repeats).size();
+    const std::string_view name = command.spec->name;
+    const bool is_left = name == "BLMOVE" ? equals_ignoring_case(arguments[3], "LEFT")
+                                          : name.ends_with("LPOP");
+    return list.at(is_left ? repeats : list.size() - 1 - repeats).size();
   }
   return entry.memory() / std::max<size_t>(entry.large().size(), 1) * (arguments.size() - 1);
 }
@@ -79,7 +87,11 @@ bool BundleRunner::parse(RemoteRequestReader& request, DbIndex db) {
   const store::Keyspace& keyspace = storage_.store().db(db);
   calls_.clear();
   words_.clear();
-  request.skip_watched();
+  pop_deadline_ms_ = 0;
+  if (request.number() != 0) {
+    static_cast<void>(request.word());
+    pop_deadline_ms_ = static_cast<int64_t>(request.number());
+  }
   while (request.is_good() && !request.at_end()) {
     Call call{.first_word = words_.size(), .words = request.number()};
     for (size_t i = 0; i < call.words && request.is_good(); ++i) words_.push_back(request.word());
@@ -87,7 +99,8 @@ bool BundleRunner::parse(RemoteRequestReader& request, DbIndex db) {
     const std::span<const std::string_view> arguments = arguments_of(call);
     call.command = runtime_.commands().find_original_request(arguments);
     if (call.command == nullptr || call.command->spec->handler == nullptr ||
-        !call.command->arity_fits(call.words)) {
+        !call.command->arity_fits(call.words) ||
+        (call.command->has(command::blocking) && pop_deadline_ms_ == 0)) {
       return false;
     }
     call.key = {.argument = 1, .hash = keyspace.hashed(arguments[1]).hash};
@@ -129,13 +142,58 @@ bool BundleRunner::overtakes_blocked_client(DbIndex database) const {
     return false;
   const RemoteWaits& waits = shared_.router().waits();
   return std::any_of(calls_.begin(), calls_.end() - 1, [&](const Call& call) {
-    return may_unblock(*call.command) && waits.would_serve(database, arguments_of(call)[1]);
+    const size_t filled = call.command->has(command::blocking) ? 2 : 1;  // as in BLMOVE
+    return may_unblock(*call.command) && waits.would_serve(database, arguments_of(call)[filled]);
   });
+}
+
+bool BundleRunner::may_run_pops(DbIndex keyspace, DbIndex database) const {
+  // A push might be refused, or a key evicted.
+  if (storage_.over_memory_limit()) return false;
+  const PermitArbiter& arbiter = shared_.router().waits().arbiter();
+  std::vector<BundledCommand> commands;
+  commands.reserve(calls_.size());
+  for (const Call& call : calls_) {
+    commands.push_back({call.command, call.key.hash, call.words});
+    if (!call.command->has(command::blocking)) continue;
+    const std::string_view key = arguments_of(call)[1];
+    const store::Entry* const entry =
+        storage_.store().db(keyspace).find({.bytes = key, .hash = call.key.hash});
+    if (entry != nullptr && store::version_ms(entry->version()) > pop_deadline_ms_ &&
+        !QUORIS_PLANTED("bundles: a delayed pop takes a later job")) {
+      return false;
+    }
+    BundledPop pop{.commands = commands, .keyspace = keyspace, .key = key};
+    if (arbiter.size() > 0 && !QUORIS_PLANTED("bundles: a pop overtakes blocked clients")) {
+      const PopDemand demand = PopDemand::of(*call.command, arguments_of(call));
+      const PermitQueue queue = demand.queue(database, key);
+      const auto waits = [&](const topology::Member& member) {
+        return arbiter.has_entry(queue, member.number);
+      };
+      if (std::ranges::any_of(runtime_.cluster()->map().members, waits))
+        pop.spare = PopDemand::kElementsLeftMin;
+    }
+    if (!will_find_element(storage_, exec_.waiting(), pop)) return false;
+  }
+  return true;
+}
+
+void BundleRunner::run_call(const Call& call, Caller& caller, resp::ReplyWriter& reply) {
+  DecliningBlocker blocker(caller);
+  caller.blocker = &blocker;
+  exec_.dispatcher().run_for(caller, *call.command, arguments_of(call), reply, call.key);
+  caller.blocker = nullptr;
+  if (!caller.is_unfinished) [[likely]]
+    return;
+  // Memory has run out within the bundle, and the pop's element was refused or evicted.
+  caller.is_unfinished = false;
+  exec_.dispatcher().refuse_for(caller, *call.command, reply, command::errors::kOutOfMemory);
 }
 
 void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string& answer) {
   if (!parse(request, caller.db) || has_large_replies(caller.db) ||
-      overtakes_blocked_client(request.database())) {
+      overtakes_blocked_client(request.database()) ||
+      (pop_deadline_ms_ != 0 && !may_run_pops(caller.db, request.database()))) {
     answer = member::kRedirectReply;
     return;
   }
@@ -158,7 +216,7 @@ void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string
       outbox.open_text().end_unit();
     }
     const uint64_t errors = writer.errors();
-    exec_.dispatcher().run_for(caller, *call.command, arguments_of(call), writer, call.key);
+    run_call(call, caller, writer);
     if (writer.errors() != errors && call.command->may_change_data()) has_failed_write = true;
   }
   running.command = 0;

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "command/table.h"
+#include "resp/reply_writer.h"
 #include "routing/remote_request.h"
 #include "server/exec/planned_key.h"
 
@@ -44,6 +46,9 @@ class BundleRunner {
   [[nodiscard]] bool parse(RemoteRequestReader& request, DbIndex db);
   [[nodiscard]] bool has_large_replies(DbIndex db) const;
   [[nodiscard]] bool overtakes_blocked_client(DbIndex database) const;
+  // Returns true if each blocking pop will find an element to which no other client has a claim.
+  [[nodiscard]] bool may_run_pops(DbIndex keyspace, DbIndex database) const;
+  void run_call(const Call& call, Caller& caller, resp::ReplyWriter& reply);
 
   [[nodiscard]] std::span<const std::string_view> arguments_of(const Call& call) const {
     return std::span(words_).subspan(call.first_word, call.words);
@@ -53,6 +58,7 @@ class BundleRunner {
   Storage& storage_;
   Exec& exec_;
   SharedData& shared_;
+  int64_t pop_deadline_ms_ = 0;  // 0: the bundle has no blocking pops
   std::vector<Call> calls_;
   std::vector<std::string_view> words_;
 };

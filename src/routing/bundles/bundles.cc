@@ -8,6 +8,8 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/contract/bundle.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/features.h"
 #include "routing/bundles/bundle_runner.h"
 #include "routing/command_order.h"
 #include "routing/driver.h"
@@ -50,6 +52,7 @@ struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent>
   ReplyGroups::Handle group;  // of the first slot
   size_t cost = 0;            // in the window of open requests
   uint32_t ended_commands = 0;
+  member::Ticket fence = {};  // if it has blocking pops
 };
 
 Bundles::Bundles(const Parts& parts) : parts_(parts), replies_(parts.connections.replies()) {}
@@ -74,6 +77,22 @@ bool Bundles::may_start(const Session& session, const command::Command& command)
   return admitted_[raw(rank)];
 }
 
+// A pop that the primary returns costs further round trips, so the local replica is asked first.
+bool Bundles::admit(Session& session, const Facts& facts) {
+  commands_.push_back({facts.command, facts.key.hash, facts.arguments.size()});
+  if (!facts.command->has(command::blocking)) [[likely]]
+    return true;
+  Runtime& runtime = parts_.runtime;
+  return !session.is_leaving() && session.left_at_ms == 0 && runtime.knows_time() &&
+         will_find_element(
+             parts_.storage, parts_.exec.waiting(),
+             {.commands = commands_,
+              .keyspace = parts_.shared.replication().keyspace(partition_, session.db),
+              .key = facts.arguments[1]}) &&
+         (has_pops_ ||
+          topology::supports(runtime.cluster()->map(), topology::Feature::bundled_pops));
+}
+
 bool Bundles::begin(Session& session, const Facts& first, const PipelineStep& step) {
   QUORIS_ASSERT(step.route == Route::bundle);
   QUORIS_ASSERT(step.count >= 2);
@@ -82,7 +101,9 @@ bool Bundles::begin(Session& session, const Facts& first, const PipelineStep& st
   partition_ = PartitionIndex{raw(first.key.db)};
   key_slot_ = first.key.slot;
   admitted_.reset();
-  if (!may_start(session, *first.command)) return false;
+  commands_.clear();
+  has_pops_ = false;
+  if (!may_start(session, *first.command) || !admit(session, first)) return false;
   step_ = step;
   first_slot_ = replies_.open_growing_slot(session, *this);
   session_ = &session;
@@ -104,7 +125,8 @@ bool Bundles::append(const Facts& next) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  if (!is_next || !may_join_bundle(step_, next, key_slot_) || !may_start(*session_, *next.command)) {
+  if (!is_next || !may_join_bundle(step_, next, key_slot_) || !may_start(*session_, *next.command) ||
+      !admit(*session_, next)) {
     replies_.close_growing_slot();
     return false;
   }
@@ -116,9 +138,11 @@ bool Bundles::append(const Facts& next) {
 
 void Bundles::add(const Facts& facts) {
   const command::Command& command = *facts.command;
+  has_pops_ = has_pops_ || command.has(command::blocking);
   journal_.add({.write = session_->consistency.write,
                 .rank = rank_of(*session_, command),
-                .is_read = !command.may_change_data()},
+                .is_read = !command.may_change_data(),
+                .may_block = command.has(command::blocking)},
                *session_, facts.arguments);
   last_command_ = session_->next_command();
   if (is_bundle_complete(step_, command,
@@ -140,9 +164,11 @@ void Bundles::on_close() {
   bundle->cost = backpressure.open_segment(session, bundle->size(), 0, journal_.bytes());
   parts_.driver.begin_writes(session, journal_.writes());
   member::Requests& requests = parts_.shared.replication().requests();
-  member::Command command = bundle->size() == 1 ? journal_.command_at(0) : journal_.bundle();
+  const bool is_single = bundle->size() == 1 && !has_pops_;
+  const int64_t deadline_ms = has_pops_ ? parts_.runtime.read_time_us() / 1000 + kPopDelayMaxMs : 0;
+  member::Command command = is_single ? journal_.command_at(0) : journal_.bundle(deadline_ms);
   if (is_sharded()) command.order.slot = key_slot_;
-  if (bundle->size() == 1) {
+  if (is_single) {
     member::Ended ended = callback_of(bundle, 0);
     // The timeline of TRACE takes a reply slot, so a traced command ends its bundle.
     if (Tracer& tracer = parts_.shared.tracer(); tracer.is_between()) [[unlikely]]
@@ -159,6 +185,12 @@ void Bundles::on_close() {
                   [this, bundle](member::Outcome outcome, std::string&& answer) {
                     on_ended(*bundle, outcome, std::move(answer));
                   });
+  // A pop may have to block after all, so commands that run on this node must wait for it.
+  if (has_pops_ && !QUORIS_PLANTED("bundles: a local command overtakes a pop")) {
+    QUORIS_REACHED("server: a bundle has blocking pops");
+    bundle->fence =
+        requests.open(raw(session.id()), {.partition = partition_, .order = {.is_fence = true}});
+  }
 }
 
 // --- outcomes -----------------------------------------------------------------------------------
@@ -179,7 +211,7 @@ void Bundles::on_ended(Sent& bundle, member::Outcome outcome, std::string&& answ
     }
     return;
   }
-  parts_.shared.backpressure().close_request(bundle.cost, commands);
+  release(bundle);
   parts_.driver.end_all(bundle.first_slot.session, journal, bundle.began_ns);
   // The first slot takes all replies, so they need not be told apart.
   for (size_t i = 1; i < commands; ++i) replies_.fill(bundle.slot(i), std::string_view());
@@ -192,7 +224,10 @@ std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
   if (Session* const session = parts_.connections.clients().find(bundle->first_slot.session)) {
     const auto is_push = [](const auto& entry) { return entry.rank == WriteRank::push; };
     const auto inner = bundle->journal.entries().first(bundle->size() - 1);
-    const bool may_be_blocked = !is_sharded() && std::ranges::any_of(inner, is_push);
+    const bool may_be_blocked =
+        !is_sharded() && (std::ranges::any_of(inner, is_push) ||
+                          std::ranges::any_of(bundle->journal.entries(),
+                                              &SegmentJournal::Entry::may_block));
     (may_be_blocked ? session->pipeline.contended_until : session->pipeline.bundles_from) =
         session->next_command() +
         QUORIS_LIMIT(kBundleExpansionPoint, pipeline_limits::kCommandsAfterExpansion, 0);
@@ -207,29 +242,48 @@ std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
 
 member::Ended Bundles::callback_of(const SentPtr& bundle, size_t index) {
   return [this, bundle, index](member::Outcome outcome, std::string&& reply) {
+    if (outcome == member::Outcome::redirected) return run_pop_apart(bundle, index);
     end_command(*bundle, index, outcome, std::move(reply));
   };
 }
 
+// The coordinator has suspended the connection's later requests, as for a segment's lost pop.
+void Bundles::run_pop_apart(const SentPtr& bundle, size_t index) {
+  QUORIS_REACHED("server: a bundled pop runs by itself");
+  QUORIS_ASSERT(bundle->journal.entries()[index].may_block);
+  const SessionId id = bundle->first_slot.session;
+  parts_.driver.end_request(id, 1, member::Outcome::done);
+  parts_.shared.router().run_lost_pop(
+      id, bundle->journal.command_at(index), false,
+      [this, bundle, index](std::string&& reply) { fill_slot(*bundle, index, std::move(reply)); });
+}
+
 void Bundles::end_command(Sent& bundle, size_t index, member::Outcome outcome,
                           std::string&& reply) {
-  QUORIS_ASSERT(bundle.ended_commands < bundle.size());
-  if (++bundle.ended_commands == bundle.size()) {
-    parts_.shared.backpressure().close_request(bundle.cost, bundle.size());
-  }
   const bool is_write = !bundle.journal.entries()[index].is_read;
   Response response{.outcome = outcome, .reply = std::move(reply)};
   parts_.driver.end_one(bundle.first_slot.session, asked_at(bundle.journal.levels(), is_write),
                         bundle.began_ns, response);
+  fill_slot(bundle, index, std::move(response.reply));
+}
+
+void Bundles::fill_slot(Sent& bundle, size_t index, std::string&& reply) {
+  QUORIS_ASSERT(bundle.ended_commands < bundle.size());
+  if (++bundle.ended_commands == bundle.size()) release(bundle);
   SlotId slot = bundle.slot(index);
-  if (response.reply.starts_with('-')) [[unlikely]] {
+  if (reply.starts_with('-')) [[unlikely]] {
     const member::Command failed = bundle.journal.command_at(index);
     std::vector<std::string_view> words;
     RemoteRequestReader(failed.content).words(words);
     if (!words.empty()) slot.command = parts_.runtime.commands().find_original_request(words);
   }
-  if (index > 0) return replies_.fill(slot, std::string_view(response.reply));
-  parts_.driver.reply_groups().fill(bundle.group, bundle.first_slot, std::move(response.reply));
+  if (index > 0) return replies_.fill(slot, std::string_view(reply));
+  parts_.driver.reply_groups().fill(bundle.group, bundle.first_slot, std::move(reply));
+}
+
+void Bundles::release(Sent& bundle) {
+  parts_.shared.backpressure().close_request(bundle.cost, bundle.size());
+  if (bundle.fence.number != 0) parts_.shared.replication().requests().close(bundle.fence);
 }
 
 }  // namespace quoris::server

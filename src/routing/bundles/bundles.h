@@ -14,6 +14,7 @@
 
 #include "cluster/member/contract/segment.h"
 #include "command/table.h"
+#include "routing/bundles/bundled_pops.h"
 #include "routing/in_place/journal.h"
 #include "routing/pipeline/planner.h"
 #include "server/connection/replies.h"
@@ -47,7 +48,7 @@ class Bundles final : private Replies::GrowingSlot {
   explicit Bundles(const Parts& parts);
 
   // Begins the planned bundle with its first command. Declines, and returns false, if that command
-  // would have to wait for the session's earlier work.
+  // would have to wait for the session's earlier work, or is a pop that may find nothing.
   [[nodiscard]] bool begin(Session& session, const Facts& first, const PipelineStep& step);
 
   // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
@@ -71,6 +72,8 @@ class Bundles final : private Replies::GrowingSlot {
 
   // Returns true if the command, sent by itself, would not wait for the session's earlier work.
   [[nodiscard]] bool may_start(const Session& session, const command::Command& command);
+  // Notes the command among `commands_`. Returns false if it is a pop that may have to block.
+  [[nodiscard]] bool admit(Session& session, const Facts& facts);
   [[nodiscard]] bool is_sharded() const;
   [[nodiscard]] bool keeps_growing(const command::Command* command);
   void add(const Facts& facts);
@@ -79,7 +82,10 @@ class Bundles final : private Replies::GrowingSlot {
   void on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer);
   [[nodiscard]] std::vector<member::SegmentEntry> expand(const SentPtr& bundle);
   [[nodiscard]] member::Ended callback_of(const SentPtr& bundle, size_t index);
+  void run_pop_apart(const SentPtr& bundle, size_t index);
   void end_command(Sent& bundle, size_t index, member::Outcome outcome, std::string&& reply);
+  void fill_slot(Sent& bundle, size_t index, std::string&& reply);
+  void release(Sent& bundle);
 
   Parts parts_;
   Replies& replies_;
@@ -93,6 +99,8 @@ class Bundles final : private Replies::GrowingSlot {
   std::bitset<raw(WriteRank::message)> admitted_;  // the ranks for which may_start() holds
   SlotId first_slot_;
   PipelineStep step_;
+  std::vector<BundledCommand> commands_;
+  bool has_pops_ = false;
   uint64_t began_ns_ = 0;
   uint64_t last_command_ = 0;  // as Session::next_command() numbers it
 };

@@ -122,7 +122,7 @@ member::Command SegmentJournal::summary() const {
 }
 
 // Each command was admitted by its own rank, so later work need only know the lowest.
-member::Command SegmentJournal::bundle() const {
+member::Command SegmentJournal::bundle(int64_t pop_deadline_ms) const {
   member::Command command = summary();
   command.write = levels_.write;
   if (QUORIS_PLANTED("bundles: later writes see only the last rank")) {
@@ -130,7 +130,14 @@ member::Command SegmentJournal::bundle() const {
   }
   command.content.reserve(bytes() + 1);
   command.content.append(content_.bytes(), 0, header_bytes_);
-  command.content.push_back(0);  // watched keys
+  const bool has_pops = std::exchange(command.may_block, false);
+  command.content.push_back(has_pops ? 1 : 0);  // watched keys
+  if (has_pops) {
+    RemoteRequestWriter deadline;
+    deadline.word({});
+    deadline.number(static_cast<uint64_t>(pop_deadline_ms));
+    command.content += deadline.bytes();
+  }
   command.content.append(content_.bytes(), header_bytes_);
   set_request_kind(command.content, RemoteRequestKind::bundle);
   return command;

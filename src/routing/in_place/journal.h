@@ -92,8 +92,9 @@ class SegmentJournal {
 
   // Returns a command without content that stands for all entries in the connection's order.
   [[nodiscard]] member::Command summary() const;
-  // Returns one request with all entries. REQUIRES: none is an EXEC.
-  [[nodiscard]] member::Command bundle() const;
+  // Returns one request with all entries. The deadline is for its blocking pops, if it has any.
+  // REQUIRES: none is an EXEC.
+  [[nodiscard]] member::Command bundle(int64_t pop_deadline_ms = 0) const;
   [[nodiscard]] member::Command command_at(size_t index) const;
 
   // Takes the replies of the entries from `first` to the last response out of `original`, which

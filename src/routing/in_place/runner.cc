@@ -15,6 +15,7 @@
 #include "cluster/member/replication.h"
 #include "command/option_words.h"
 #include "routing/command_order.h"
+#include "routing/declining_blocker.h"
 #include "routing/driver.h"
 #include "routing/pipeline/limits.h"
 #include "routing/pipeline/planner.h"
@@ -32,17 +33,6 @@
 namespace quoris::server {
 
 namespace {
-
-// Notes that a blocking command has found nothing, for example because its key was just evicted.
-class DecliningBlocker final : public command::Blocker {
- public:
-  explicit DecliningBlocker(Caller& caller) : caller_(caller) {}
-
-  void wait(const command::WaitRequest& /*request*/) override { caller_.is_unfinished = true; }
-
- private:
-  Caller& caller_;
-};
 
 // Returns true if an XREAD would find an entry.
 bool has_stream_entry(const Waiting& waiting, DbIndex keyspace, InPlaceRunner::Arguments words) {

@@ -178,7 +178,7 @@ void Segments::on_pop_lost(Open& segment, const ExpansionPtr& expansion, size_t 
   if (!QUORIS_PLANTED("segments: a lost pop withholds earlier replies")) {
     replies_.put_early(segment.slot, take_replies(segment, *expansion, index).certain);
   }
-  shared_.router().run_lost_pop(id, segment.journal.command_at(index), ended);
+  shared_.router().run_lost_pop(id, segment.journal.command_at(index), true, ended);
 }
 
 SegmentJournal::Assembled Segments::take_replies(const Open& segment, Expansion& expansion,

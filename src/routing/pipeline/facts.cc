@@ -35,7 +35,10 @@ bool may_run_in_segment(const command::Command& command) {
 }
 
 bool may_be_bundled(const command::Command& command) {
-  if (command.may_change_data()) return command.has(command::bundle_write);
+  if (command.may_change_data()) {
+    return command.has(command::bundle_write) ||
+           (command.has(command::blocking) && command.first_key == 1);
+  }
   return command.first_key == 1 && command.has(command::readonly) && may_be_segment_entry(command);
 }
 

@@ -26,6 +26,10 @@ inline constexpr uint16_t kDetoursMax = 256;
 // A bundle may have been that request, so this many further commands are not bundled.
 inline constexpr uint64_t kUnbundledAfterDetours = 16'384;
 
+// A WATCH is pipelined if it has this many keys at most, and its MULTI is among so many commands.
+inline constexpr size_t kWatchKeysMax = 64;
+inline constexpr size_t kWatchAheadMax = 64;
+
 // --- reads
 // A decision about a read looks at this many commands, so that its cost doesn't grow with the depth.
 inline constexpr size_t kReadsAheadMax = 16;

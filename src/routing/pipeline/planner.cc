@@ -237,9 +237,11 @@ void plan_read_run(const PipelineWindow& window, const Situation& situation,
 
 // --- bundles ------------------------------------------------------------------------------------
 
+// A blocking pop has to find an element in its first key, so it never looks at its further sources.
 bool is_small_with_one_key(const Facts& facts) {
   return total_length(facts.arguments) < pipeline_limits::kBundledCommandBytesMax &&
-         (has_one_key(*facts.command) || facts.arguments.size() == 2);
+         (has_one_key(*facts.command) || facts.arguments.size() == 2 ||
+          facts.command->has(command::blocking));
 }
 
 bool fits_bundle(const Facts& facts, bool is_sharded) {
@@ -287,15 +289,16 @@ bool plan_bundle(const PipelineWindow& window, const Situation& situation, const
   const GroupingConditions conditions = probe.conditions();
   // Only the primary of the only partition serves blocked clients between requests. It returns a
   // bundle that would overtake one.
-  const bool ends_at_push = !window.is_sharded() && (is_primary || conditions.is_contended);
+  const bool avoids_queues = !window.is_sharded() && (is_primary || conditions.is_contended);
+  const command::Command& first = *window.front().command;
   if (conditions.room < 2 || conditions.avoids_bundles || conditions.is_slots_client ||
-      conditions.is_nested || (ends_at_push && may_unblock(*window.front().command)) ||
+      conditions.is_nested || (avoids_queues && (may_unblock(first) || first.has(command::blocking))) ||
       (is_primary && !has_only_plain_writes(window) && !probe.is_behind_request(situation.placement.partition))) {
     return false;
   }
   step.route = Route::bundle;
   step.count = static_cast<uint16_t>(std::min(pipeline_limits::kCommandsMax, conditions.room));
-  step.ends_at_push = ends_at_push;
+  step.avoids_queues = avoids_queues;
   return true;
 }
 
@@ -308,12 +311,10 @@ void plan_at_primary(const PipelineWindow& window, const Situation& situation,
   const bool may_run_in_place = situation.placement.is_primary &&
                                 !situation.has_declined(Route::in_place) &&
                                 !situation.has_declined(Route::segment);
-  if (step.route == Route::blocking) {
-    if (!may_run_in_place || needs_sequencer(situation.policy, situation.placement.spread) ||
-        !probe.finds_data(situation.placement.partition)) {
-      return;
-    }
-  } else if (plan_bundle(window, situation, probe, step)) {
+  if (plan_bundle(window, situation, probe, step)) return;
+  if (step.route == Route::blocking &&
+      (!may_run_in_place || needs_sequencer(situation.policy, situation.placement.spread) ||
+       !probe.finds_data(situation.placement.partition))) {
     return;
   }
   if (!may_run_in_place) {
@@ -382,6 +383,17 @@ PipelineStep plan_local_read(const PipelineWindow& window, bool is_strict,
   return {.route = read == ReplicaRead::ready ? Route::local_replica : Route::barrier};
 }
 
+// Without a MULTI behind it, the client waits for the replies anyway.
+bool may_pipeline_watch(const PipelineWindow& window) {
+  if (window.is_sharded() || window.arguments(0).size() > 1 + pipeline_limits::kWatchKeysMax)
+    return false;
+  for (size_t i = 1; i < std::min(window.size(), pipeline_limits::kWatchAheadMax); ++i) {
+    const command::Command* const next = window[i].command;
+    if (next != nullptr && next->spec->name == "MULTI") return true;
+  }
+  return false;
+}
+
 Route widest_route(const command::Command& command, const ConnectionPolicy& policy) {
   const bool has_keys = command.spec->split == command::Split::by_key;
   return route_by_keys(command, policy,
@@ -404,22 +416,25 @@ bool may_join_segment(const Facts& next, PartitionIndex partition, bool takes_an
          !is_too_large_in_place(next.arguments);
 }
 
-// Even an MGET of one key is a split read.
+// In a sharded cluster, even an MGET of one key is a split read, and a pop that has to block after
+// all would have to hold the other lanes.
 bool suits_bundle(const command::Command& command, Eligibility allows, bool is_sharded) {
-  return allows.bundle &&
-         (!is_sharded || command.may_change_data() || command.spec->split == command::Split::none);
+  if (!allows.bundle || !is_sharded) return allows.bundle;
+  return command.may_change_data() ? !command.has(command::blocking)
+                                   : command.spec->split == command::Split::none;
 }
 
-bool may_join_bundle(const PipelineStep& /*step*/, const Facts& next, Slot slot) {
+bool may_join_bundle(const PipelineStep& step, const Facts& next, Slot slot) {
   return (next.key.slot == slot || QUORIS_PLANTED("bundles: a command of another slot joins")) &&
-         is_small_with_one_key(next);
+         is_small_with_one_key(next) &&
+         !(step.avoids_queues && next.command->has(command::blocking));
 }
 
 bool is_bundle_complete(const PipelineStep& step, const command::Command& last,
                         const BundleSize& size) {
   return size.commands >= step.count ||
          size.commands - size.writes >= pipeline_limits::kBundleReadsMax ||
-         size.bytes >= pipeline_limits::kBytesMax || (step.ends_at_push && may_unblock(last));
+         size.bytes >= pipeline_limits::kBytesMax || (step.avoids_queues && may_unblock(last));
 }
 
 bool is_too_large_in_place(std::span<const std::string_view> arguments) {

@@ -58,7 +58,8 @@ inline constexpr size_t kRouteCount = size_t{raw(Route::no_debugger)} + 1;
 
 struct PipelineStep {
   Route route = Route::primary;
-  bool ends_at_push = false;    // for a bundle: no command may follow a write that may_unblock()
+  // For a bundle: no blocking pop may join it, and no command may follow a write that may_unblock().
+  bool avoids_queues = false;
   bool skips_barriers = false;  // the reads that have arrived so far are not worth a barrier
   uint16_t count = 1;           // a run has this many commands, and a bundle at most this many
   uint16_t examined_reads = 0;  // this many reads, from the first command on, need no further run
@@ -180,6 +181,9 @@ class RouteProbe {
 // if this node's replicas may serve the read, and otherwise `primary`.
 [[nodiscard]] PipelineStep plan_local_read(const PipelineWindow& window, bool is_strict,
                                            const RouteProbe& probe);
+
+// Returns true if the forwarded WATCH at the front of the window need not hold its connection.
+[[nodiscard]] bool may_pipeline_watch(const PipelineWindow& window);
 
 // Returns the route of a command whose keys are not known yet, if they spread as far as they can.
 [[nodiscard]] Route widest_route(const command::Command& command, const ConnectionPolicy& policy);

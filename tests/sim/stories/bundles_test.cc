@@ -194,6 +194,78 @@ TEST_CASE("bundles: only the replicas are asked to confirm their reads", "[sim][
   CHECK(f.client.replies() == "nil, nil");
 }
 
+// --- blocking pops ------------------------------------------------------------------------------
+
+TEST_CASE("bundles: pops that find data share one, and run once", "[sim][stories]") {
+  Fixture f;
+  CHECK(f.ask_through_failover({"RPUSH q a b c", "BLPOP q 0", "BRPOP q other 0",
+                                "BLMOVE q done LEFT LEFT 0", "LLEN q"}) == "3, q a, q c, b, 0");
+  CHECK(f.info("request_bundles") == 1);
+  CHECK(f.info("request_bundles_expanded") == 0);
+}
+
+TEST_CASE("bundles: a pop joins only while the local replica has an element", "[sim][stories]") {
+  Fixture f;
+  Connection& worker = f.cluster.connect(kReplica1);
+  f.other.expect("ZADD z 1 a 2 b", "2");
+  f.cluster.run();
+  worker.send_pipeline({"BZPOPMIN z 0", "BZPOPMAX z 0", "BZPOPMIN z 0", "INCR x"});
+  f.other.expect("GET x", "nil");
+  f.other.expect("ZADD z 3 c", "1");
+  CHECK(worker.replies() == "z a 1, z b 2, z c 3, 1");
+  CHECK(worker.info_field("request_bundle_commands") == 2);
+  CHECK(worker.info_field("request_bundles_expanded") == 0);
+}
+
+TEST_CASE("bundles: a pop that finds nothing after all blocks its pipeline", "[sim][stories]") {
+  const auto story = [] {
+    Fixture f;
+    Connection& worker = f.cluster.connect(kReplica1);
+    f.other.expect("RPUSH q a b", "2");
+    f.cluster.run();
+    const Hold& request = f.cluster.hold<data::Request>(kReplica1, {kPrimary});
+    worker.send_pipeline({"BLPOP q 0", "BLPOP q 0", "INCR x", "SELECT 1", "INCR x"});
+    f.cluster.connect(kPrimary).expect("LPOP q", "a");
+    f.cluster.release(request);
+    f.cluster.run(4'000);
+    const bool has_waited = f.other.ask("GET x") == "nil";
+    f.other.ask("RPUSH q c");
+    f.cluster.run();
+    return has_waited && worker.unparsed().ends_with(":1\r\n+OK\r\n:1\r\n") &&
+           worker.replies() == "q b, q c, 1, OK, 1" && worker.info_field("open_requests") == 0;
+  };
+  tell("bundles: a pop ignores the earlier commands", story);
+  tell("bundles: a local command overtakes a pop", story);
+}
+
+TEST_CASE("bundles: a pop does not overtake the client of another node", "[sim][stories]") {
+  tell("bundles: a pop overtakes blocked clients", [] {
+    Fixture f;
+    Connection& first = f.cluster.connect(kReplica1);
+    first.send("BLPOP q 1");
+    f.client.send_pipeline({"RPUSH q job", "BLPOP q 0.5"});
+    return f.client.replies() == "1, nil" && first.replies() == "q job";
+  });
+}
+
+TEST_CASE("bundles: a delayed pop takes no job for a client that has gone", "[sim][stories]") {
+  tell("bundles: a delayed pop takes a later job", [] {
+    Fixture f;
+    Connection& worker = f.cluster.connect(kReplica1);
+    Connection& producer = f.cluster.connect(kPrimary);
+    producer.expect("RPUSH q old", "1");
+    f.cluster.run();
+    const Hold& request = f.cluster.hold<data::Request>(kReplica1, {kPrimary});
+    worker.send_pipeline({"BLPOP q 0", "INCR x"});
+    worker.hang_up();
+    producer.expect("LPOP q", "old");
+    f.cluster.run(100);
+    producer.expect("RPUSH q new", "1");
+    f.cluster.release(request);
+    return producer.ask("LLEN q") == "1";
+  });
+}
+
 // --- after the split ----------------------------------------------------------------------------
 
 TEST_CASE("bundles: consecutive commands of one slot share a request", "[sim][stories]") {

@@ -1,6 +1,7 @@
 // What WATCH waits for: docs/internals/requests.md, "WATCH".
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "tests/sim/stories/scripted_cluster.h"
 
@@ -99,6 +100,72 @@ TEST_CASE("watch: one that times out in a segment aborts its EXEC", "[sim][stori
   };
   tell("watch: a version that timed out stays valid", [&] { return is_aborted(false); });
   CHECK(is_aborted(true));
+}
+
+// --- at a replica of an unsplit cluster ---------------------------------------------------------
+
+struct Unsplit {
+  // Returns the value of x at the primary, while no change can be committed.
+  std::string run_uncommitted(const std::vector<std::string>& commands) {
+    const Hold& changes = cluster.hold<data::Change>(kSequencer, kReplicas);
+    client.send_pipeline(commands);
+    const std::string value = writer.ask("CONSISTENCY ONE GET x");
+    cluster.release(changes);
+    return value;
+  }
+
+  ScriptedCluster cluster{{.is_unsplit = true}};
+  Connection& writer = cluster.connect(kSequencer);
+  Connection& client = cluster.connect(kReplica1);
+};
+
+TEST_CASE("watch: forwarded blocks don't wait for each other", "[sim][stories]") {
+  Unsplit f;
+  CHECK(f.run_uncommitted({"WATCH x", "GET x", "MULTI", "INCR x", "EXEC",     //
+                           "WATCH x y", "INCR y", "MULTI", "INCR x", "EXEC",  //
+                           "WATCH x", "WATCH x", "MULTI", "INCR x", "EXEC"}) == "2");
+  CHECK(f.client.replies() ==
+        "OK, nil, OK, QUEUED, 1, OK, 1, OK, QUEUED, nil, OK, OK, OK, QUEUED, 2");
+}
+
+TEST_CASE("watch: a write behind a pipelined WATCH aborts its EXEC", "[sim][stories]") {
+  Unsplit f;
+  const Hold& answer = f.cluster.hold<data::Answer>(kSequencer, {kReplica1});
+  f.client.send_pipeline({"WATCH x", "MULTI", "INCR x"});
+  f.writer.expect("SET x 5", "OK");
+  f.client.send("EXEC");
+  f.cluster.release(answer);
+  CHECK(f.client.replies() == "OK, OK, QUEUED, nil");
+}
+
+TEST_CASE("watch: a late EXEC has the versions of its pipelined WATCH", "[sim][stories]") {
+  tell("watch: a placeholder outlives its answer", [] {
+    Unsplit f;
+    f.client.send_pipeline({"WATCH x", "MULTI", "INCR x"});
+    f.cluster.run(7'000);
+    return f.client.ask("EXEC") == "OK, OK, QUEUED, 1";
+  });
+}
+
+TEST_CASE("watch: a pipelined WATCH that fails aborts its EXEC", "[sim][stories]") {
+  Unsplit f;
+  const Hold& request = f.cluster.hold<data::Request>(kReplica1, {kSequencer});
+  f.client.send_pipeline({"WATCH x", "MULTI", "INCR x"});
+  CHECK(f.client.replies() == "-NOPRIMARY, OK, QUEUED");
+  f.cluster.release(request);
+  CHECK(f.client.ask("EXEC") == "nil");
+}
+
+TEST_CASE("watch: blocks with SELECT are pipelined while they keep the database", "[sim][stories]") {
+  tell("order: a command overtakes a queued SELECT", [] {
+    Unsplit f;
+    REQUIRE(f.run_uncommitted({"MULTI", "SELECT 1", "INCR y", "SELECT 0", "EXEC",  //
+                               "MULTI", "SELECT 0", "INCR x", "EXEC", "SELECT 2"}) == "1");
+    REQUIRE(f.client.replies() ==
+            "OK, QUEUED, QUEUED, QUEUED, OK 1 OK, OK, QUEUED, QUEUED, OK 1, OK");
+    f.client.send_pipeline({"GET x", "MULTI", "SELECT 1", "INCR y", "EXEC", "GET y"});
+    return f.client.replies() == "nil, OK, QUEUED, QUEUED, OK 2, 2";
+  });
 }
 
 }  // namespace
