@@ -207,8 +207,7 @@ bool Executor::validates(RemoteRequestReader& request, std::span<const DbIndex> 
   request.words(arguments_);
   const command::Command* const command = find_command();
   if (command == nullptr || command->spec->split != command::Split::by_key) return true;
-  if (are_unchanged(split_words(*command, arguments_), databases, stamp))
-    reply = kUnchangedReply;
+  if (are_unchanged(split_words(*command, arguments_), databases, stamp)) reply = kUnchangedReply;
   return true;
 }
 
@@ -788,7 +787,8 @@ void Executor::tell_versions(RemoteRequestReader& request, std::span<const DbInd
   }
   if (!request.at_end()) {
     uint64_t placeholder = request.number();
-    for (const uint64_t version : versions) placeholders_.add(placeholder++, store::Version{version});
+    for (const uint64_t version : versions)
+      placeholders_.add(placeholder++, store::Version{version});
   }
   reply = encode_fields(versions);
 }

@@ -45,7 +45,8 @@ class PipelinedWatchPlan final : public Plan {
   Step next(const PlanContext& /*context*/, Responses responses) override {
     const auto is_own = [this](const WatchedKey& key) { return index_of(key) < count_; };
     // An error would deny that the EXEC has run, which the primary's versions have guarded.
-    if (!session_.is_watching() || !session_.watched().any_of(is_own)) return step::Reply{"+OK\r\n"};
+    if (!session_.is_watching() || !session_.watched().any_of(is_own))
+      return step::Reply{"+OK\r\n"};
     QUORIS_REACHED("server: a pipelined WATCH is answered before its EXEC is sent");
     const Response& response = responses.front();
     const bool has_failed = response.outcome != member::Outcome::done || response.is_memory_error();

@@ -118,7 +118,8 @@ bool ReplicaReader::has_barrier(Session& session) {
 }
 
 void ReplicaReader::drop_barriers(Session& session) {
-  if (session.pipeline.barriers == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
+  if (session.pipeline.barriers == nullptr ||
+      QUORIS_PLANTED("reads: a barrier outlives a transaction"))
     return;
   session.pipeline.barriers->clear(session.input_end());
 }
@@ -176,7 +177,8 @@ LocalKeys ReplicaReader::find(Session& session, const Facts& read) {
   }
   // A primary answers the other levels without a round trip.
   if (is_led_here_ && session.consistency.read != Level::quorum) return {};
-  if (session.pipeline.barriers == nullptr) session.pipeline.barriers = std::make_unique<ReadBarriers>();
+  if (session.pipeline.barriers == nullptr)
+    session.pipeline.barriers = std::make_unique<ReadBarriers>();
   const uint64_t number = session.next_command();
   barrier_ = session.pipeline.barriers->find(number);
   if (barrier_ != nullptr) return {.are_readable = true, .has_barrier = true};
@@ -247,8 +249,8 @@ void ReplicaReader::open_barrier(Session& session) {
   member::Requests& requests = parts_.replication.requests();
   if (leads_strict_reads(parts_, session)) static_cast<void>(requests.mark_changes());
   session.pipeline.barriers->add({.barrier = requests.open_barrier(),
-                              .end = session.input_end() + ahead,
-                              .began_ns = parts_.runtime.turn_began_ns()});
+                                  .end = session.input_end() + ahead,
+                                  .began_ns = parts_.runtime.turn_began_ns()});
 }
 
 void ReplicaReader::cover_input(Session& session) {

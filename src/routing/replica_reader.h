@@ -160,9 +160,9 @@ class ReplicaReader {
   // --- the command at hand
   std::vector<Key> keys_;
   std::vector<DbIndex> keyspaces_;
-  std::vector<std::string_view> names_;  // if several keys are in one partition
+  std::vector<std::string_view> names_;           // if several keys are in one partition
   const ReadBarriers::Entry* barrier_ = nullptr;  // covers the command; valid only until check()
-  PartitionIndex pending_{0};            // has yet to confirm the barrier
+  PartitionIndex pending_{0};                     // has yet to confirm the barrier
   uint64_t barrier_began_ns_ = 0;
   uint64_t barrier_mark_ = 0;
   bool must_hold_ = false;   // its reply must wait for a commit

@@ -155,10 +155,11 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       hinted_handoff_(runtime, storage, driver_, exec, replication),
       reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer(), facts_}),
       read_runs_({runtime, connections, exec, replication, driver_, shared.tracer()}),
-      in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared, facts_},
-                [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
-                  return request_of(call.session, work, call.command, call.arguments);
-                }) {}
+      in_place_(
+          {runtime, storage, connections.replies(), exec, replication, driver_, shared, facts_},
+          [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
+            return request_of(call.session, work, call.command, call.arguments);
+          }) {}
 
 [[gnu::always_inline]] inline void Router::choose_order(Session& session, bool is_read) const {
   const Consistency& levels = session.consistency;

@@ -37,7 +37,8 @@ void Router::run_blocking(const Situation& situation, const Call& call) {
 
 // The session's database, protocol and user are still those of the pop: commands that change them
 // wait for it.
-void Router::run_lost_pop(SessionId id, const member::Command& pop, bool was_undone, ReplyCallback ended) {
+void Router::run_lost_pop(SessionId id, const member::Command& pop, bool was_undone,
+                          ReplyCallback ended) {
   // The wait may end while its session is being destroyed, so the rest follows later.
   const ReplyCallback on_reply = [this, id, ended = std::move(ended)](std::string&& reply) {
     static_cast<void>(runtime_.env().timers.schedule(
@@ -47,8 +48,8 @@ void Router::run_lost_pop(SessionId id, const member::Command& pop, bool was_und
   };
   Session* const session = connections_.clients().find(id);
   // The failover has put the element back, and the pop's deadline would not protect it.
-  if (session == nullptr ||
-      (was_undone && has_gone(*session) && !QUORIS_PLANTED("segments: a lost pop runs for nobody"))) {
+  if (session == nullptr || (was_undone && has_gone(*session) &&
+                             !QUORIS_PLANTED("segments: a lost pop runs for nobody"))) {
     return on_reply({});
   }
   std::vector<std::string_view> words;

@@ -10,8 +10,8 @@ namespace {
 
 void set_pop_count(PopDemand& demand, std::string_view word) {
   const int64_t count = parse_int64(word).value_or(0);
-  demand.backlog =
-      count > 0 ? static_cast<uint64_t>(count) + PopDemand::kElementsLeftMin : PopDemand::kNoBacklog;
+  demand.backlog = count > 0 ? static_cast<uint64_t>(count) + PopDemand::kElementsLeftMin
+                             : PopDemand::kNoBacklog;
   demand.count = count > 0 && count < ReportedWaiter::kAll ? static_cast<uint32_t>(count)
                                                            : ReportedWaiter::kAll;
 }

@@ -74,8 +74,8 @@ size_t estimate_reply(const command::Command& command, std::span<const std::stri
     const store::ListView list(entry);
     if (repeats >= list.size()) return 0;
     const std::string_view name = command.spec->name;
-    const bool is_left = name == "BLMOVE" ? equals_ignoring_case(arguments[3], "LEFT")
-                                          : name.ends_with("LPOP");
+    const bool is_left =
+        name == "BLMOVE" ? equals_ignoring_case(arguments[3], "LEFT") : name.ends_with("LPOP");
     return list.at(is_left ? repeats : list.size() - 1 - repeats).size();
   }
   return entry.memory() / std::max<size_t>(entry.large().size(), 1) * (arguments.size() - 1);

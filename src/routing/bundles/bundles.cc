@@ -125,8 +125,8 @@ bool Bundles::append(const Facts& next) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  if (!is_next || !may_join_bundle(step_, next, key_slot_) || !may_start(*session_, *next.command) ||
-      !admit(*session_, next)) {
+  if (!is_next || !may_join_bundle(step_, next, key_slot_) ||
+      !may_start(*session_, *next.command) || !admit(*session_, next)) {
     replies_.close_growing_slot();
     return false;
   }
@@ -225,9 +225,9 @@ std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
     const auto is_push = [](const auto& entry) { return entry.rank == WriteRank::push; };
     const auto inner = bundle->journal.entries().first(bundle->size() - 1);
     const bool may_be_blocked =
-        !is_sharded() && (std::ranges::any_of(inner, is_push) ||
-                          std::ranges::any_of(bundle->journal.entries(),
-                                              &SegmentJournal::Entry::may_block));
+        !is_sharded() &&
+        (std::ranges::any_of(inner, is_push) ||
+         std::ranges::any_of(bundle->journal.entries(), &SegmentJournal::Entry::may_block));
     (may_be_blocked ? session->pipeline.contended_until : session->pipeline.bundles_from) =
         session->next_command() +
         QUORIS_LIMIT(kBundleExpansionPoint, pipeline_limits::kCommandsAfterExpansion, 0);

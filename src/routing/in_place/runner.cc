@@ -111,7 +111,8 @@ bool InPlaceRunner::accepts(const Call& call) {
   Session& session = call.session;
   const command::Command& command = call.command;
   const PartitionIndex partition = segments_.partition();
-  const bool takes_any_keys = parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
+  const bool takes_any_keys =
+      parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   const Facts facts = parts_.facts.of(command, call.arguments, call.key);
   if (may_be_hint || !may_join_segment(facts, partition, takes_any_keys) ||
@@ -166,8 +167,7 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
     return false;
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
-  const bool is_entry =
-      may_have_segments(session) && may_be_single_entry(session, call.command);
+  const bool is_entry = may_have_segments(session) && may_be_single_entry(session, call.command);
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
   return parts_.shared.tracer().run_in_place(work.partition, [&] {
@@ -267,7 +267,8 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
     QUORIS_REACHED("server: a connection waits in order to run in place again");
     session.pipeline.detours = 0;
     if (parts_.storage.outbox().text() != nullptr && parts_.runtime.partitions() == 1)
-      session.pipeline.bundles_from = session.next_command() + pipeline_limits::kUnbundledAfterDetours;
+      session.pipeline.bundles_from =
+          session.next_command() + pipeline_limits::kUnbundledAfterDetours;
     parts_.replies.hold(session);
   }
   return run;

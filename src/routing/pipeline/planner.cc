@@ -292,8 +292,10 @@ bool plan_bundle(const PipelineWindow& window, const Situation& situation, const
   const bool avoids_queues = !window.is_sharded() && (is_primary || conditions.is_contended);
   const command::Command& first = *window.front().command;
   if (conditions.room < 2 || conditions.avoids_bundles || conditions.is_slots_client ||
-      conditions.is_nested || (avoids_queues && (may_unblock(first) || first.has(command::blocking))) ||
-      (is_primary && !has_only_plain_writes(window) && !probe.is_behind_request(situation.placement.partition))) {
+      conditions.is_nested ||
+      (avoids_queues && (may_unblock(first) || first.has(command::blocking))) ||
+      (is_primary && !has_only_plain_writes(window) &&
+       !probe.is_behind_request(situation.placement.partition))) {
     return false;
   }
   step.route = Route::bundle;

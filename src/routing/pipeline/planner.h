@@ -87,10 +87,10 @@ struct KeyPlacement {
   bool has_replica = false;  // this node may read its replica of `partition`
   bool is_primary = false;
   bool is_cut_off = false;
-  bool is_moved = false;        // a client that routes itself must ask another node
-  bool is_oversized = false;    // the command may exceed `transaction-size-limit`
-  bool may_block = false;       // see command_order.h
-  bool has_writes = false;      // of an EXEC; known only if `is_cut_off`
+  bool is_moved = false;      // a client that routes itself must ask another node
+  bool is_oversized = false;  // the command may exceed `transaction-size-limit`
+  bool may_block = false;     // see command_order.h
+  bool has_writes = false;    // of an EXEC; known only if `is_cut_off`
   // It continues work of the sequencer: a transaction's SCAN cursor, or the link's transactions.
   bool is_sequenced = false;
 };
@@ -128,10 +128,10 @@ struct GroupingConditions {
 // What this node's replicas have of a read's keys.
 struct LocalKeys {
   bool are_readable = false;
-  bool has_barrier = false;        // one covers the command already
-  bool is_split = false;           // the keys are in several partitions
-  bool is_led_here = false;        // this node is the primary of all of them
-  bool was_held = false;           // the command had arrived when barriers were last dropped
+  bool has_barrier = false;  // one covers the command already
+  bool is_split = false;     // the keys are in several partitions
+  bool is_led_here = false;  // this node is the primary of all of them
+  bool was_held = false;     // the command had arrived when barriers were last dropped
 };
 
 enum class ReplicaRead : uint8_t { declined, waits, ready };

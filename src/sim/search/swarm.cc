@@ -348,8 +348,8 @@ void Swarm::draw_scenarios() {
   constexpr uint64_t kExclusivePermille = 333;
   // These have draws of their own, because a larger urn would change the runs of known seeds.
   const ScenarioRow* const standby = find_scenario("standby");
-  const std::array apart = {find_scenario("large-transfers"), standby,
-                            find_scenario("greedy-clients"), find_scenario("resending-clients"),
+  const std::array apart = {find_scenario("large-transfers"),    standby,
+                            find_scenario("greedy-clients"),     find_scenario("resending-clients"),
                             find_scenario("sequencer-minority"), find_scenario("read-runs")};
   for (const ScenarioRow* row : apart) {
     if (row == standby && !is_open("follower")) continue;

@@ -199,7 +199,8 @@ TEST_CASE("planner: each pipeline has its steps, and each route has a pipeline",
   const FactTable facts(table);
   std::ifstream file(std::filesystem::path(__FILE__).replace_filename("pipelines.txt"));
   REQUIRE(file);
-  std::set<std::string, std::less<>> shown;  // the routes whose block has a pipeline that takes them
+  std::set<std::string, std::less<>>
+      shown;  // the routes whose block has a pipeline that takes them
   std::string route;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with("route: ")) route = line.substr(line.find(' ') + 1);

@@ -293,9 +293,8 @@ bool is_only_the_push_held(const std::vector<std::string>& pipeline) {
 }
 
 TEST_CASE("bundles: a push waits for a write in another slot", "[sim][stories]") {
-  tell("bundles: a write joins without waiting for lower ranks", [] {
-    return is_only_the_push_held({"SET y 1", "SET x 1", "RPUSH {x}l a"});
-  });
+  tell("bundles: a write joins without waiting for lower ranks",
+       [] { return is_only_the_push_held({"SET y 1", "SET x 1", "RPUSH {x}l a"}); });
 }
 
 TEST_CASE("bundles: a push waits for a bundle with a write of a lower rank", "[sim][stories]") {
@@ -333,9 +332,8 @@ TEST_CASE("bundles: a slot's commands run once through a failover", "[sim][stori
 TEST_CASE("bundles: an expansion is not counted as a script's redirect", "[sim][stories]") {
   ScriptedCluster cluster;
   Connection& client = cluster.connect();
-  cluster.with_fault_point_once(server::kBundleExpansionPoint, [&] {
-    client.send_pipeline({"INCR x", "GET x", "RPUSH y a"});
-  });
+  cluster.with_fault_point_once(server::kBundleExpansionPoint,
+                                [&] { client.send_pipeline({"INCR x", "GET x", "RPUSH y a"}); });
   CHECK(client.replies() == "1, 1, 1");
   CHECK(client.info_field("request_bundles_expanded") == 1);
   CHECK(cluster.connect(kPrimaryX).info_field("transaction_redirects") == 0);

@@ -156,7 +156,8 @@ TEST_CASE("watch: a pipelined WATCH that fails aborts its EXEC", "[sim][stories]
   CHECK(f.client.ask("EXEC") == "nil");
 }
 
-TEST_CASE("watch: blocks with SELECT are pipelined while they keep the database", "[sim][stories]") {
+TEST_CASE("watch: blocks with SELECT are pipelined while they keep the database",
+          "[sim][stories]") {
   tell("order: a command overtakes a queued SELECT", [] {
     Unsplit f;
     REQUIRE(f.run_uncommitted({"MULTI", "SELECT 1", "INCR y", "SELECT 0", "EXEC",  //

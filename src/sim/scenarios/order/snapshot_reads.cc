@@ -149,11 +149,12 @@ class ReadRunsScenario final : public ChainScenario {
       // The key's next write is the first that this read has missed.
       const uint64_t missed = value == 0 && key != 0 ? key : value + kKeys;
       if (missed <= newest) {
-        complain_unless_lost(chain.keys[key], chain.period,
-                             fmt::format("a read of {} misses write {}, behind one of {} that shows "
-                                         "write {} ({})",
-                                         chain.keys[key], missed, chain.keys[newest_key], newest,
-                                         describe(replies[i])));
+        complain_unless_lost(
+            chain.keys[key], chain.period,
+            fmt::format("a read of {} misses write {}, behind one of {} that shows "
+                        "write {} ({})",
+                        chain.keys[key], missed, chain.keys[newest_key], newest,
+                        describe(replies[i])));
       }
       if (value <= newest) continue;
       newest = value;
