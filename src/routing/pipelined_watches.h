@@ -1,7 +1,7 @@
 // A forwarded WATCH that doesn't hold its connection, because its MULTI has arrived already.
 //
 // The client's node watches each key under a random *placeholder* until the WATCH is answered. The
-// primary remembers the version that each placeholder stands for. A placeholder that it doesn't know
+// primary remembers the version that each placeholder stands for. One that it doesn't know
 // equals no version, and so aborts the EXEC. docs/internals/requests.md, "WATCH".
 #pragma once
 

@@ -208,8 +208,8 @@ Routed Router::route_message(Session& session, const command::Command& command,
 
 // --- the steps of route(), inlined because every data command takes them ------------------------
 
-// A command that joins a step is not planned, so the simulator checks that it would have had a route
-// to the same primary.
+// A command that joins a step is not planned, so the simulator checks that it would have had a
+// route to the same primary.
 [[gnu::always_inline]] inline bool Router::append(const Call& call) {
   if (segments().is_growing() && in_place_.accepts(call)) {
     const Route chosen = FaultPoints::installed != nullptr ? expected_route(call) : Route::in_place;
@@ -262,7 +262,7 @@ PipelineWindow Router::window_of(const Call& call) const {
                            facts_.of(call.command, call.arguments, call.key));
 }
 
-// Neither a hint nor a local read may overtake a growing step, so the default probe is the right one.
+// Neither a hint nor a local read may overtake a growing step, so the default probe is right.
 Route Router::expected_route(const Call& call) {
   return next_step(window_of(call), situation_of(call)).route;
 }

@@ -102,7 +102,7 @@ class Router final : public CommandRouter {
   [[nodiscard]] PipelineWindow window_of(const Call& call) const;
   // Returns the route of a command that shares its step with no other, and runs at its primary.
   [[nodiscard]] Route expected_route(const Call& call);
-  // Plans the step that begins with the command, and carries it out. Returns the route it has taken.
+  // Plans the step that begins with the command, and carries it out. Returns its route.
   [[nodiscard]] Route take_step(const Call& call, resp::ReplyWriter& reply);
   // Carries out a step whose commands stay in the input buffer. Returns false if it is declined.
   [[nodiscard]] bool begin_wait(const PipelineStep& step, const PipelineWindow& window,

@@ -38,7 +38,7 @@ def check_table(root):
     found = TABLE.search(page)
     if not found or found[0] != table_of((Path(root) / DATA).read_text(encoding="utf-8")):
         number = page.count("\n", 0, found.start()) + 1 if found else 1
-        yield PAGE, number, f"the table of routes differs from {DATA}: run tests/tidy/route_table.py"
+        yield PAGE, number, f"the table differs from {DATA}: run tests/tidy/route_table.py"
 
 
 def write_table(root):

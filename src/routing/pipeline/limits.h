@@ -31,7 +31,7 @@ inline constexpr size_t kWatchKeysMax = 64;
 inline constexpr size_t kWatchAheadMax = 64;
 
 // --- reads
-// A decision about a read looks at this many commands, so that its cost doesn't grow with the depth.
+// A decision about a read looks at this many commands, so its cost doesn't grow with the depth.
 inline constexpr size_t kReadsAheadMax = 16;
 // One changed key fails a whole run, and each run takes its own round trips.
 inline constexpr size_t kRunKeysMax = 256;

@@ -210,7 +210,7 @@ bool is_worth_a_pause(const LeadingReads& reads, const GroupingConditions& condi
   return !follows_in_lane && !probe.may_start({.kind = member::Work::local_data, .order = strict});
 }
 
-// Changes the step's route if the reads at the front of the window form a run, or will after a pause.
+// Changes the step's route if the reads at the front of the window form a run, now or later.
 void plan_read_run(const PipelineWindow& window, const Situation& situation,
                    const RouteProbe& probe, PipelineStep& step) {
   if (!window.front().allows.read_run || !window.is_sharded() ||

@@ -58,7 +58,7 @@ inline constexpr size_t kRouteCount = size_t{raw(Route::no_debugger)} + 1;
 
 struct PipelineStep {
   Route route = Route::primary;
-  // For a bundle: no blocking pop may join it, and no command may follow a write that may_unblock().
+  // For a bundle: no blocking pop may join it, and nothing may follow a write that may_unblock().
   bool avoids_queues = false;
   bool skips_barriers = false;  // the reads that have arrived so far are not worth a barrier
   uint16_t count = 1;           // a run has this many commands, and a bundle at most this many
