@@ -183,7 +183,11 @@ class QueuesScenario final : public ClientScenario {
       queue.period.add(reply);
       done(replies);
     };
-    send(client, {command}, std::move(record),
+    std::vector<Words> commands = {command};
+    // A pop with a command behind it may be sent in a bundle.
+    if (!spans_partitions_ && timeout_s != "0" && index % 2 == 1)
+      commands.push_back({"LLEN", queue.key});
+    send(client, commands, std::move(record),
          timeout_s == "0" ? kForeverUs : ScriptedClient::kTimeoutUs);
   }
 
