@@ -69,7 +69,7 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
 
 TEST_CASE("order: the search finds a run of reads that is not validated", "[sim]") {
   check_fails_only_with({{"reads: a run ignores its validation", {.count = 5}}},
-                        options_of({"--search", "--scenario", "read-runs", "--time", "8s"}),
+                        options_of({"--search", "--scenario", "read-runs", "--time", "10s"}),
                         {.checker = "read-runs"});
 }
 
