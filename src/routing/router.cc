@@ -223,7 +223,8 @@ Routed Router::route_message(Session& session, const command::Command& command,
   if (FaultPoints::installed != nullptr) [[unlikely]] {
     // A primary may send a bundle to itself.
     const Route chosen = expected_route(call);
-    QUORIS_INVARIANT(chosen == Route::primary || runs_in_place(chosen));
+    QUORIS_INVARIANT(chosen == Route::primary || runs_in_place(chosen) ||
+                     (chosen == Route::blocking && partitions() == 1));
   }
   return true;
 }
