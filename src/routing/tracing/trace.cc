@@ -164,7 +164,7 @@ std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
   if (asked > kShownParts) {
     lines.push_back({.at_us = 0,
                      .node = here,
-                     .what = fmt::format("{} partitions are asked, the slowest {} are shown", asked,
+                     .what = fmt::format("{} requests are sent, the slowest {} are shown", asked,
                                          kShownParts)});
     std::ranges::stable_sort(parts.begin(), sequenced, std::greater<>(), &TracePart::back_us);
     parts.erase(parts.begin() + kShownParts, sequenced);

@@ -52,7 +52,7 @@ TEST_CASE("trace: of many parts the slowest are shown", "[server][trace]") {
   }
   const Lines lines = lines_of(std::move(parts), kAsker, &name_of, 0);
   CHECK(lines.size() == 1 + 2 + 3 * 2);
-  CHECK(lines[2] == "           0  n1    64 partitions are asked, the slowest 3 are shown");
+  CHECK(lines[2] == "           0  n1    64 requests are sent, the slowest 3 are shown");
   CHECK(lines.back() == "         163  n1    reply received");
 }
 
@@ -136,7 +136,10 @@ TEST_CASE("TRACE on three nodes: tells of the primary, its log and each copy", "
     CHECK_FALSE(has(get, "change written"));
     CHECK_FALSE(has(get, "acknowledged"));
   }
-  CHECK(has(trace(members, 0, {"TRACE", "DBSIZE"}), "8 partitions are asked"));
+  // As without TRACE, each of the three primaries gets one request for all its partitions.
+  const std::string size = trace(members, 0, {"TRACE", "DBSIZE"});
+  CHECK(has(size, "execution finished"));
+  CHECK_FALSE(has(size, "requests are sent"));
 }
 
 TEST_CASE("TRACE: a copy that is gone is told of, and nobody waits for long", "[server][trace]") {
