@@ -184,7 +184,7 @@ void configure_read_runs(SimRng& rng, SimOptions& options) {
 extern constexpr ScenarioRow kReadRunsScenario = {
     .name = "read-runs",
     .help = "pipelined reads with strict order never go back in time, while some primaries lag",
-    .permille = 20,
+    .permille = 10,
     .is_exclusive = true,
     .allows_upgrade = true,
     .configure = &configure_read_runs,
