@@ -58,8 +58,7 @@ class QueuesScenario final : public ClientScenario {
     is_waking_ = true;
     for (Sleeper& sleeper : sleepers_) {
       if (sleeper.client.is_idle()) continue;
-      sleeper.client.send(
-          {{"PING"}}, [](const Replies& /*replies*/) {}, kForeverUs);
+      sleeper.client.send({{"PING"}}, [](const Replies& /*replies*/) {}, kForeverUs);
       push(0, sleeper.queue, 1, [](const Replies& /*replies*/) {});
     }
     await_sleepers(world().now_us() + kWakeUs);
