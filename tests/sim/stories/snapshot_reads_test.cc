@@ -146,6 +146,8 @@ TEST_CASE("snapshot reads: replicas answer for a silent primary", "[sim][stories
 
 TEST_CASE("snapshot reads: the third attempt runs at the sequencer", "[sim][stories]") {
   Fixture f;
+  // Strict order always batches, and a batched read would not outlast these holds.
+  f.reader.expect("CONSISTENCY ORDER RELAXED", "OK");
   const Hold& first = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
   f.reader.send("TRACE MGET x y");
   f.writer.expect("SET y 1", "OK");
