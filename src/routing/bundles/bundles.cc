@@ -125,8 +125,12 @@ bool Bundles::append(const Facts& next) {
   // The output has the error of a command in between that this node has refused.
   const bool is_next =
       session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
-  if (!is_next || !may_join_bundle(step_, next, key_slot_) ||
-      !may_start(*session_, *next.command) || !admit(*session_, next)) {
+  const bool fits =
+      is_next && may_join_bundle(step_, next, key_slot_) && may_start(*session_, *next.command);
+  if (!fits || !admit(*session_, next)) {
+    // A new bundle would count the elements again that this one is about to take.
+    uint64_t& bundles_from = session_->pipeline.bundles_from;
+    if (fits) bundles_from = std::max(bundles_from, session_->next_command() + 1);
     replies_.close_growing_slot();
     return false;
   }
