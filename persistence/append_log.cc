@@ -270,6 +270,7 @@ size_t AppendLog::sync_depth() const {
 // Under `always`: starts a job for all that is in no fsync yet, as soon as the pacer lets it.
 void AppendLog::write_and_sync() {
   if (write_in_flight_ || syncing() == buffer_.sealed()) return;
+  if (syncs_held_from_ && syncing() >= std::max(*syncs_held_from_, sync_wanted_)) return;
   if (!syncs_.empty()) {
     if (syncs_.size() >= sync_depth() || pace_timer_ != TimerId{0}) return;
     const uint64_t since_us = (clock_.monotonic_ns() - syncs_.back()->began_ns) / kNsPerUs;
@@ -473,6 +474,12 @@ void AppendLog::arm_sync_timer() {
 void AppendLog::request_sync() {
   sync_wanted_ = buffer_.sealed();
   pump();
+}
+
+void AppendLog::hold_syncs(bool holds) {
+  if (holds == syncs_held_from_.has_value()) return;
+  syncs_held_from_ = holds ? std::optional(buffer_.sealed()) : std::nullopt;
+  if (!holds) pump();
 }
 
 void AppendLog::set_policy(SyncPolicy policy) {

@@ -162,6 +162,10 @@ class AppendLog {
   // Syncs all that is appended, as soon as can be, whatever the policy; on_log_advanced() tells.
   void request_sync();
 
+  // Under `always`: while this is set, turns that end from now on begin no fsync. request_sync()
+  // overrides it.
+  void hold_syncs(bool holds);
+
   // Nothing is in flight or due: all is synced, the disk is well.
   [[nodiscard]] bool is_idle() const;
 
@@ -354,6 +358,7 @@ class AppendLog {
   uint64_t ticks_behind_ = 0;
 
   DirectWrites direct_;
+  std::optional<LogPosition> syncs_held_from_;
 };
 
 }  // namespace quoris::persistence

@@ -16,6 +16,7 @@
 #include "base/tally.h"
 #include "base/vector_queue.h"
 #include "cluster/data/coordinator/answer_queue.h"
+#include "cluster/data/primary/commit_delay.h"
 #include "cluster/data/primary/loss_recorder.h"
 #include "cluster/data/primary/read_rounds.h"
 #include "cluster/data/replica/discarded_writes.h"
@@ -282,6 +283,10 @@ class Context {
 
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
+  [[nodiscard]] CommitDelay& commit_delay() { return commit_delay_; }
+
+  [[nodiscard]] const CommitDelay& commit_delay() const { return commit_delay_; }
+
   [[nodiscard]] RecentChanges& recent_changes() { return recent_changes_; }
 
   // Returns the nodes that have lately read from their own replicas, sorted. LocalReads sets them.
@@ -341,6 +346,7 @@ class Context {
   TransferWatch transfers_{parts_, map_, peers_, busy_};
   LossRecorder losses_{parts_, map_};
   ReadRounds rounds_;
+  CommitDelay commit_delay_;
   RecentChanges recent_changes_;
   std::vector<NodeNumber> readers_;
   LogProgress log_progress_;

@@ -38,6 +38,11 @@ ItemAssembler::Verdict check_payload(member::Executor& executor, Coordinator& co
   return {.stand_in = executor.check_answer(request, head, bytes)};
 }
 
+// 0 stands for never.
+uint64_t earlier_of(uint64_t a_us, uint64_t b_us) {
+  return a_us == 0 || b_us == 0 ? a_us + b_us : std::min(a_us, b_us);
+}
+
 }  // namespace
 
 Replicator::Replicator(const Parts& parts, uint16_t capacity)
@@ -505,6 +510,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   }
   const std::string_view bytes = encode_change(batch);
   context_.parts().outbox.breath().copied(bytes.size());
+  context_.commit_delay().on_change(bytes.size());
   at(partition).on_own_change(batch, bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
@@ -564,6 +570,7 @@ void Replicator::tick() {
 // Drops what closed connections and past epochs have left behind.
 void Replicator::prune() {
   if (!QUORIS_PLANTED("age: the order of a closed connection is kept")) order_.prune();
+  context_.commit_delay().prune();
   const uint64_t idle_us = member::timing().uncertain_write_ttl_us;
   sequencer_.limit().age(idle_us);
   for (const auto& partition : partitions_) {
@@ -593,7 +600,18 @@ void Replicator::run_next_anti_entropy() {
   }
 }
 
+uint64_t Replicator::next_turn_us() const {
+  return earlier_of(local_reads_.spared_until_us(), context_.commit_delay().until_us());
+}
+
+uint64_t Replicator::wake_up_us(uint64_t now_us) const {
+  const auto if_ahead = [now_us](uint64_t at_us) { return at_us > now_us ? at_us : 0; };
+  return earlier_of(if_ahead(next_turn_us()), if_ahead(sequencer_.delayed_until_us()));
+}
+
 bool Replicator::wants_turn() const {
+  const uint64_t due_us = next_turn_us();
+  if (due_us != 0 && context_.now_us() >= due_us) return true;
   return context_.peers().has_work() || context_.scheduler().has_work() ||
          !context_.mailbox().empty() || admission_.can_serve_deferred() || sequencer_.has_work() ||
          order_.has_work() || context_.staging().wants_turn();
@@ -609,6 +627,8 @@ void Replicator::run() {
   sequencer_.run();
   handle_own_messages();
   context_.scheduler().run(context_.touched());
+  // The log ends its turn first, and would begin the fsync.
+  if (context_.commit_delay().until_us() != 0) context_.parts().journal.hold_syncs(true);
 }
 
 void Replicator::handle_own_messages() {
@@ -660,8 +680,31 @@ void Replicator::on_turn_end() {
   order_.advance();
   coordinator_.send_large_requests();
   invalidations_.end_turn();
-  send_map_check(now_us);
-  if (context_.is_open()) context_.peers().flush(context_.map().version);
+  local_reads_.send_map_check(now_us);
+  const bool holds_changes = update_commit_delay(now_us);
+  if (context_.is_open()) context_.peers().flush(context_.map().version, holds_changes);
+  journal.hold_syncs(holds_changes);
+}
+
+// A sharded node is a replica of other partitions too, whose primaries would wait for its fsyncs.
+bool Replicator::update_commit_delay(uint64_t now_us) {
+  CommitDelay& delay = context_.commit_delay();
+  const Partition& partition = *partitions_.front();
+  if (count() > 1 || !partition.is_led_here() || partition.entry().replicas.size() < 2 ||
+      !context_.parts().journal.syncs_each_commit()) {
+    delay.stop();
+    return false;
+  }
+  const Progress& progress = partition.leadership().progress();
+  if (progress.committed() < progress.newest() && cpu_shortage_.is_due(now_us)) {
+    cpu_shortage_.note(now_us, context_.parts().cpu_wait_ns());
+    if (cpu_shortage_.is_short()) {
+      delay.start(!cpu_shortage_.is_measuring());
+    } else {
+      delay.stop();
+    }
+  }
+  return delay.end_turn(now_us, progress.committed());
 }
 
 // Answers that are queued meanwhile wait for the next turn.
@@ -679,17 +722,6 @@ void Replicator::handle_answers() {
     } else {
       coordinator_.on_answer(std::move(answer));
     }
-  }
-}
-
-void Replicator::send_map_check(uint64_t now_us) {
-  const std::optional<MapCheckRequest> question = context_.rounds().close();
-  if (!question) return;
-  local_reads_.on_round_sent(question->round);
-  for (const NodeNumber peer : local_reads_.replica_peers()) {
-    if (!context_.peers().is_linked(peer)) continue;
-    context_.peers().send(peer, *question);
-    local_reads_.on_asked(peer, now_us);
   }
 }
 

@@ -23,6 +23,7 @@
 #include "cluster/data/coordinator/local_runs.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
+#include "cluster/data/primary/cpu_shortage.h"
 #include "cluster/data/remote_eviction.h"
 #include "cluster/data/replica/commit_guard.h"
 #include "cluster/data/resync/scrub.h"
@@ -185,6 +186,8 @@ class Replicator final : public store::BatchListener {
   void run();
   // Returns true if work is pending, so the event loop should not sleep.
   [[nodiscard]] bool wants_turn() const;
+  // Returns the next time at which wants_turn() may become true without an event, or 0.
+  [[nodiscard]] uint64_t wake_up_us(uint64_t now_us) const;
 
   void on_batch(std::span<const store::Mutation> batch) override;
   // Sends replies and queued messages. Called after the turn's writes were appended to the log.
@@ -253,7 +256,10 @@ class Replicator final : public store::BatchListener {
   void prune();
   void handle_own_messages();
   void handle_answers();
-  void send_map_check(uint64_t now_us);
+  // Returns the time at which a hold or the wait for a map check ends, or 0.
+  [[nodiscard]] uint64_t next_turn_us() const;
+  // Returns true if the turn's changes wait for the primary's returning clients.
+  [[nodiscard]] bool update_commit_delay(uint64_t now_us);
 
   Partitions partitions_;
   Context context_;
@@ -274,6 +280,7 @@ class Replicator final : public store::BatchListener {
   Prefetcher prefetcher_{context_, partitions_};
   Peers::Receiver receiver_;
   ReusedMessages reused_;
+  CpuShortage cpu_shortage_;
 
   std::string encoded_;  // a reused buffer for encoding this node's changes
   uint64_t anti_entropy_interval_us_;

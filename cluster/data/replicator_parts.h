@@ -60,7 +60,8 @@ struct NodeMemory {
 struct ReplicatorParts {
   std::function<uint64_t()> now_us;  // returns the time of the monotonic clock
   std::function<int64_t()> now_ms;   // the cluster time
-  std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };  // this thread's CPU time
+  std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };       // this thread's CPU time
+  std::function<uint64_t()> cpu_wait_ns = [] { return uint64_t{0}; };  // Clock::thread_wait_ns()
   std::function<uint64_t()> lease_until_us;  // returns the lease's end for reads, or 0
   // Called when all new replicas of a move are in sync. It is called only once per epoch, so the
   // callee must retry until the Raft leader has the report. It must not call on_map().

@@ -108,6 +108,7 @@ void Replicator::report_tables(TableSizes& tables) const {
   tables.add("staging_bytes", staging_memory());
   tables.add("transaction_locks", transactions.locked_keys);
   tables.add("transaction_records", transactions.prepare_records + transactions.commit_records);
+  tables.add("recent_writers", context_.commit_delay().connections());
   batched_reads_.report_tables(tables);
   coordinator_.report_tables(tables);
   hint_delivery_.report_tables(tables);

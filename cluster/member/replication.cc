@@ -156,6 +156,7 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
           .now_us = [this] { return parts_.env.clock.monotonic_ns() / kNsPerUs; },
           .now_ms = [this] { return data_time_ms(parts_.member.time_us()); },
           .cpu_ns = [this] { return parts_.env.clock.thread_cpu_ns(); },
+          .cpu_wait_ns = [this] { return parts_.env.clock.thread_wait_ns(); },
           .lease_until_us =
               [this] { return lease_until_us() == 0 ? 0 : parts_.member.read_lease_until_us(); },
           .report_move =
@@ -622,18 +623,25 @@ void Replication::on_turn_end() {
     is_tally_final_ = has_published_all();
     send_tallies();
   }
-  schedule_delayed_batch();
+  schedule_wake_up();
   if (!std::exchange(has_sent_, false)) return;
   parts_.member.links().flush();
   note_activity();
 }
 
-// The timer only ends the loop's sleep. has_work() then asks for a turn.
-void Replication::schedule_delayed_batch() {
-  const uint64_t due_us = replicator_ == nullptr ? 0 : replicator_->sequencer().delayed_until_us();
-  if (due_us == 0 || std::exchange(delayed_batch_us_, due_us) == due_us) return;
+// The timer only ends the loop's sleep. has_work() then asks for a turn. Most deadlines move before
+// they are reached, so an early timer is cheaper than a new one for each turn.
+void Replication::schedule_wake_up() {
+  if (replicator_ == nullptr) return;
   const uint64_t now_us = clock_us();
-  if (due_us > now_us) static_cast<void>(parts_.env.timers.schedule(due_us - now_us, [] {}));
+  const uint64_t due_us = replicator_->wake_up_us(now_us);
+  if (due_us == 0 || (wake_up_us_ != 0 && wake_up_us_ <= due_us)) return;
+  wake_up_us_ = due_us;
+  static_cast<void>(parts_.env.timers.schedule(due_us - now_us, [this, due_us] {
+    if (wake_up_us_ != due_us) return;
+    wake_up_us_ = 0;
+    schedule_wake_up();
+  }));
 }
 
 bool Replication::send(NodeNumber to, const data::Frame& frame) {

@@ -368,7 +368,7 @@ class Replication final : public DataPath, public store::BatchListener {
   void send_skip_notices(bool to_all);
   void queue_notification(Notification notification);
   [[nodiscard]] uint64_t clock_us() const;
-  void schedule_delayed_batch();
+  void schedule_wake_up();
   void follow_links();
   // Returns true if a frame that arrives before begin() should be buffered.
   [[nodiscard]] bool keeps_early(NodeNumber from, const data::Frame& frame);
@@ -431,8 +431,8 @@ class Replication final : public DataPath, public store::BatchListener {
   bool has_ticked_ = false;
   LogIndex entered_map_{0};  // the map version that the replicator uses
   TimerId tick_timer_{0};
-  uint64_t delayed_batch_us_ = 0;  // the last time for which the sequencer got a timer
-  uint32_t due_ticks_ = 0;         // which the replicator has yet to run
+  uint64_t wake_up_us_ = 0;  // the time of the earliest timer of schedule_wake_up(), or 0
+  uint32_t due_ticks_ = 0;   // which the replicator has yet to run
   uint32_t ticks_ = 0;
   uint64_t quiet_ticks_ = 0;  // since the last activity
   bool is_idle_ = false;

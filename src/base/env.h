@@ -32,6 +32,10 @@ class Clock {
   // CPU time used by this thread in nanoseconds: what a turn of the loop cost us, however busy
   // the machine was. The simulator answers with monotonic_ns().
   [[nodiscard]] virtual uint64_t thread_cpu_ns() = 0;
+
+  // Returns for how long this thread has been runnable without a core, or 0 if that is unknown.
+  // It takes several system calls.
+  [[nodiscard]] virtual uint64_t thread_wait_ns() { return 0; }
 };
 
 // xoshiro-quality randomness for everything but secrets; seeded by the environment.

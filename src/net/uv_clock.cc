@@ -1,8 +1,12 @@
 #include "net/uv_clock.h"
 
 #include <ctime>
+#include <string>
+#include <string_view>
 
 #include "base/assert.h"
+#include "base/text.h"
+#include "net/files.h"
 
 namespace quoris::net {
 
@@ -31,5 +35,13 @@ uint64_t UvClock::monotonic_ns() { return to_ns(read_clock(CLOCK_BOOTTIME)); }
 uint64_t UvClock::unslewed_ns() { return to_ns(read_clock(CLOCK_MONOTONIC_RAW)); }
 
 uint64_t UvClock::thread_cpu_ns() { return to_ns(read_clock(CLOCK_THREAD_CPUTIME_ID)); }
+
+// The file has the time on a core, the time in a run queue, and the number of time slices.
+uint64_t UvClock::thread_wait_ns() {
+  const Result<std::string> text = read_file("/proc/thread-self/schedstat");
+  if (!text) return 0;
+  const std::string_view rest = std::string_view(*text).substr(text->find(' ') + 1);
+  return parse_uint64(rest.substr(0, rest.find(' '))).value_or(0);
+}
 
 }  // namespace quoris::net

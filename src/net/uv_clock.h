@@ -15,6 +15,7 @@ class UvClock final : public Clock {
   [[nodiscard]] uint64_t monotonic_ns() override;
   [[nodiscard]] uint64_t unslewed_ns() override;
   [[nodiscard]] uint64_t thread_cpu_ns() override;
+  [[nodiscard]] uint64_t thread_wait_ns() override;
 };
 
 }  // namespace quoris::net

@@ -167,6 +167,14 @@ uint64_t SharedData::room() const {
   return is_wanted ? log->room() : std::numeric_limits<uint64_t>::max();
 }
 
+bool SharedData::syncs_each_commit() const {
+  return has_log() && runtime_.values().appendfsync == AppendFsync::always;
+}
+
+void SharedData::hold_syncs(bool holds) {
+  if (storage_.durability().log() != nullptr) storage_.durability().log()->hold_syncs(holds);
+}
+
 void SharedData::request_sync() {
   if (storage_.durability().log() != nullptr) storage_.durability().log()->request_sync();
 }

@@ -125,6 +125,8 @@ class SharedData final : private member::Journal {
   [[nodiscard]] bool is_acknowledged_fsynced() const override;
   [[nodiscard]] bool has_log() const override;
   [[nodiscard]] uint64_t room() const override;
+  [[nodiscard]] bool syncs_each_commit() const override;
+  void hold_syncs(bool holds) override;
 
   Runtime& runtime_;
   Storage& storage_;

@@ -80,6 +80,28 @@ TEST_CASE("append log: everysec writes within the turn, always after a job that 
   REQUIRE(bench.disk().count(Operation::sync) == syncs + 2);
 }
 
+TEST_CASE("append log: a hold delays only the fsyncs of later turns", "[persistence]") {
+  LogBench bench;
+  bench.options.policy = SyncPolicy::always;
+  bench.start();
+  bench.turn();
+  bench.turn();  // waits for the first turn's fsync
+  bench.log->hold_syncs(true);
+  bench.advance_ms(10);
+  const LogPosition before = bench.log->appended();
+  REQUIRE(bench.log->acknowledged() == before);
+  bench.turn();
+  bench.advance_ms(10);
+  REQUIRE(bench.log->acknowledged() == before);
+  if (GENERATE(true, false)) {
+    bench.log->request_sync();
+  } else {
+    bench.log->hold_syncs(false);
+  }
+  bench.advance_ms(10);
+  CHECK(bench.log->acknowledged() == bench.log->appended());
+}
+
 TEST_CASE("append log: always acknowledges only what a power cut leaves", "[persistence]") {
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     LogBench bench(seed);

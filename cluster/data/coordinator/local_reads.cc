@@ -14,6 +14,16 @@
 
 namespace quoris::data {
 
+namespace {
+
+// The spared peers are asked after twice the usual round trip, but no sooner than this. With a
+// shorter time, the scheduler's delays would cause needless checks. A longer one delays the reads
+// that meet a stalled replica.
+constexpr uint64_t kSparedMinUs = 1'000;
+constexpr uint64_t kRoundTripsAveraged = 4;
+
+}  // namespace
+
 // --- reads --------------------------------------------------------------------------------------
 
 ReadBarrier LocalReads::open_barrier() {
@@ -243,15 +253,69 @@ bool LocalReads::will_confirm(NodeNumber node, uint64_t round) const {
   if (!context_.peers().is_linked(node)) return false;
   const auto found = checks_.find(node);
   const Checks checks = found == checks_.end() ? Checks() : found->second;
-  return !checks.is_late && (round > last_sent_round_ || checks.asked >= round);
+  return !checks.is_late &&
+         (round > last_sent_round_ || checks.asked >= round || spared_until_us_ != 0);
 }
 
-void LocalReads::on_asked(NodeNumber node, uint64_t now_us) {
-  Checks& checks = checks_[node];
-  checks.asked = last_sent_round_;
-  if (checks.timed != 0) return;
-  checks.timed = last_sent_round_;
-  checks.timed_since_us = now_us;
+// --- map checks ---------------------------------------------------------------------------------
+
+void LocalReads::send_map_check(uint64_t now_us) {
+  if (spared_until_us_ != 0 && now_us >= spared_until_us_) {
+    QUORIS_REACHED("data: a late map check goes to the spared peers");
+    ask_spared_peers();
+  }
+  const std::optional<MapCheckRequest> check = context_.rounds().close();
+  if (!check) return;
+  last_sent_round_ = check->round;
+  asked_ = replica_peers_;
+  std::erase_if(asked_, [this](NodeNumber peer) { return !context_.peers().is_linked(peer); });
+  const size_t linked = asked_.size();
+  if (!std::exchange(asks_all_next_, false) && context_.partitions() == 1) spare_peers(now_us);
+  has_spared_ = asked_.size() < linked;
+  for (const NodeNumber peer : asked_) {
+    context_.peers().send(peer, *check);
+    Checks& checks = checks_[peer];
+    checks.asked = last_sent_round_;
+    if (checks.timed != 0) continue;
+    checks.timed = last_sent_round_;
+    checks.timed_since_us = now_us;
+  }
+  time_spared_peers();
+}
+
+void LocalReads::spare_peers(uint64_t now_us) {
+  const topology::Partition& entry = partitions_.front()->entry();
+  if (summaries_.front().role == ReadRole::replica) {
+    std::erase_if(asked_, [&entry](NodeNumber peer) { return peer != entry.primary.node; });
+  } else if (summaries_.front().role == ReadRole::primary) {
+    const size_t needed =
+        entry.replicas.size() / 2 + (topology::contains(entry.replicas, context_.self()) ? 0 : 1);
+    std::ranges::sort(asked_, {}, [&](NodeNumber peer) {
+      const Checks& checks = checks_[peer];
+      const uint64_t silent_us = checks.timed == 0 ? 0 : now_us - checks.timed_since_us;
+      return std::pair(std::max(checks.usual_us, silent_us), peer);
+    });
+    asked_.resize(std::min(asked_.size(), needed));
+  }
+}
+
+// The answer to a new round confirms the earlier rounds too.
+void LocalReads::ask_spared_peers() {
+  asks_all_next_ = true;
+  if (has_spared_) static_cast<void>(context_.rounds().join());
+}
+
+// A replica needs its primary's answer, so it gains nothing from other peers.
+void LocalReads::time_spared_peers() {
+  spared_until_us_ = 0;
+  if (!has_spared_ || summaries_.front().role != ReadRole::primary) return;
+  for (const NodeNumber peer : asked_) {
+    const auto found = checks_.find(peer);
+    if (found == checks_.end() || found->second.timed == 0) continue;
+    const Checks& checks = found->second;
+    const uint64_t due_us = checks.timed_since_us + std::max(2 * checks.usual_us, kSparedMinUs);
+    if (spared_until_us_ == 0 || due_us < spared_until_us_) spared_until_us_ = due_us;
+  }
 }
 
 void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
@@ -267,6 +331,13 @@ void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
   checks.timed = checks.asked > round ? checks.asked : 0;
   checks.timed_since_us = now_us;
   checks.is_late = checks.round_trip_us > wait_limit_us_;
+  // A single stall must not make a near peer look slower than a distant one.
+  const uint64_t sample_us = std::min(checks.round_trip_us, 2 * checks.usual_us + kSparedMinUs);
+  checks.usual_us =
+      checks.usual_us == 0
+          ? checks.round_trip_us
+          : (checks.usual_us * (kRoundTripsAveraged - 1) + sample_us) / kRoundTripsAveraged;
+  time_spared_peers();
 }
 
 // --- events -------------------------------------------------------------------------------------
@@ -308,6 +379,7 @@ void LocalReads::find_replica_peers() {
 
 void LocalReads::on_map() {
   find_replica_peers();
+  ask_spared_peers();
   summaries_.resize(partitions_.size());
   commits_.resize(partitions_.size());
   for (size_t i = 0; i < summaries_.size(); ++i) {
@@ -345,6 +417,7 @@ void LocalReads::on_map_check(NodeNumber node) {
 
 void LocalReads::on_restart(NodeNumber node) {
   checks_.erase(node);
+  ask_spared_peers();
   note_all_changed();
   confirmed_by_all_ = 0;
   std::erase(recent_readers_, node);
@@ -355,6 +428,7 @@ void LocalReads::on_restart(NodeNumber node) {
 void LocalReads::tick() {
   const member::Timing& timing = member::timing();
   const uint64_t now_us = context_.now_us();
+  ask_all_next();  // so that the round trips of spared peers stay known
   // The limit grows with the round trip of the fastest peer. Otherwise overload or long links would
   // send all reads to their primaries, which is slower still.
   uint64_t fastest_us = 0;

@@ -8,6 +8,9 @@
 //
 // This class also does the primary's part: it tells the nodes that read what it has logged, and
 // lets a read that ran in place wait only for the changes that it shows.
+//
+// It sends this node's map checks too. With one partition, they go only to the peers whose answers
+// are needed, and the others are *spared*. That choice affects only the time of a read.
 // Source: ReadIndex, in Ongaro's dissertation on Raft, 6.4. docs/internals/reads.md, "Local reads".
 #pragma once
 
@@ -63,9 +66,15 @@ class LocalReads {
 
   [[nodiscard]] uint64_t events() const { return events_; }
 
-  // Returns the other nodes that share a partition with this one. Only their answers to a map check
-  // can confirm a read.
-  [[nodiscard]] const std::vector<NodeNumber>& replica_peers() const { return replica_peers_; }
+  // --- map checks
+  // Called at the end of each turn.
+  void send_map_check(uint64_t now_us);
+
+  // Makes the next map check spare no peer.
+  void ask_all_next() { asks_all_next_ = true; }
+
+  // Returns the time at which send_map_check() will ask the spared peers, or 0.
+  [[nodiscard]] uint64_t spared_until_us() const { return spared_until_us_; }
 
   // --- events
   void on_map();
@@ -75,10 +84,6 @@ class LocalReads {
   void note_changed(PartitionIndex index);
   void note_all_changed();
 
-  void on_round_sent(uint64_t round) { last_sent_round_ = round; }
-
-  // Called after on_round_sent(), for each node that gets the map check.
-  void on_asked(NodeNumber node, uint64_t now_us);
   void on_confirmation(NodeNumber node, uint64_t round);
   // Called before this node answers a map check of `node`.
   void on_map_check(NodeNumber node);
@@ -95,7 +100,8 @@ class LocalReads {
     uint64_t timed = 0;  // an unanswered round whose time is being taken, or 0
     uint64_t timed_since_us = 0;
     uint64_t round_trip_us = 0;
-    bool is_late = false;  // `timed`, or the round before it, has exceeded `wait_limit_us_`
+    uint64_t usual_us = 0;  // a moving average of the round trip
+    bool is_late = false;   // `timed`, or the round before it, has exceeded `wait_limit_us_`
   };
 
   // What a read needs to know of a partition. Unlike the partitions, these stay in the cache.
@@ -119,6 +125,10 @@ class LocalReads {
   };
 
   void find_replica_peers();
+  // Reduces `asked_` to the peers whose answers suffice, and that should come soonest.
+  void spare_peers(uint64_t now_us);
+  void ask_spared_peers();
+  void time_spared_peers();
   void advance_commits(PartitionIndex index);
   // Returns true if the read's keys have not changed since a committed position.
   [[nodiscard]] bool are_keys_committed(const LocalRead& read);
@@ -142,7 +152,11 @@ class LocalReads {
   AccessSync& access_sync_;
   std::vector<Summary> summaries_;
   std::vector<Commits> commits_;           // by partition; kept up while RecentChanges watches
-  std::vector<NodeNumber> replica_peers_;  // sorted
+  std::vector<NodeNumber> replica_peers_;  // those that share a partition with this node, sorted
+  std::vector<NodeNumber> asked_;          // the recipients of the last round
+  bool has_spared_ = false;                // the last round has left out a linked peer
+  bool asks_all_next_ = false;
+  uint64_t spared_until_us_ = 0;
   std::map<NodeNumber, Checks> checks_;
   uint64_t last_sent_round_ = 0;
   uint64_t wait_limit_us_ = UINT64_MAX;  // set by tick()

@@ -15,6 +15,10 @@ std::optional<LocalRun> LocalRuns::begin_run(PartitionIndex partition, uint64_t 
   if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
   access_sync_.note_used(partition);
   LocalRun run = continue_run(partition, read, write, is_read);
+  if (context_.commit_delay().is_started()) {
+    context_.commit_delay().on_command({.node = context_.self(), .connection = connection},
+                                       is_read ? 0 : run.before + 1, context_.now_us());
+  }
   run.is_first = order == Coordinator::Order::first;
   return run;
 }

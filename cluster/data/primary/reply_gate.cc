@@ -94,6 +94,7 @@ void ReplyGate::add(Reply&& reply) {
   if (needs_confirmation(condition) && context_.needs_map_check(condition.level)) {
     reply.round = context_.rounds().join(index_);
   }
+  if (condition.is_read) context_.commit_delay().on_read_awaits(condition.count);
   bytes_ += reply.bytes();
   replies_.push_back(std::move(reply));
 }

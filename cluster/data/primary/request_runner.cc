@@ -94,6 +94,10 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   if (!request.is_read) replica_.before_write(request.write);
   const LocalRun run{
       .before = count(), .read = request.read, .write = request.write, .is_read = request.is_read};
+  if (request.retry && context_.commit_delay().is_started()) {
+    context_.commit_delay().on_command({.node = from, .connection = request.retry->connection},
+                                       request.is_read ? 0 : run.before + 1, context_.now_us());
+  }
   ReplyGate::Reply reply;
   reply.to = from;
   Answer& answer = reply.answer;
@@ -120,6 +124,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
     reply.verdict = read_repair_.check(request.content, reply.answer.reply.size());
     // Even a read that expired a key waits for the epoch check, which brings the read repair votes.
     if (reply.verdict) reply.condition.is_read = true;
+    context_.local_reads().ask_all_next();
   }
   if (!request.is_read && QUORIS_PLANTED("data: a write without effect is answered as a write")) {
     reply.condition.is_read = false;

@@ -120,7 +120,7 @@ void Peers::tell_newest(NodeNumber to) {
   if (std::exchange(peer.told_newest, newest) != newest) send(to, NewestVersion{.version = newest});
 }
 
-void Peers::flush(LogIndex map) {
+void Peers::flush(LogIndex map, bool holds_changes) {
   work_before_turn_ = parts_.store.breath().total();
   const uint64_t now_us = parts_.now_us();
   const bool has_ticked = std::exchange(has_ticked_, false);
@@ -131,6 +131,7 @@ void Peers::flush(LogIndex map) {
     if (is_stalled_by_fault(peer)) continue;
     // Delay a frame that carries only an acknowledgement until a tick, to avoid waking the peer.
     if (!has_ticked && peer.pipe.may_delay()) continue;
+    if (!has_ticked && holds_changes && !peer.pipe.has_unsent_message()) continue;
     Frame frame{.from = parts_.boot, .to = peer.boot, .map = map, .parts = std::move(frame_parts_)};
     for (size_t bytes = 0; peer.is_up && peer.pipe.next(frame); bytes += frame.parts.size()) {
       if (!parts_.network.send(node, frame)) {

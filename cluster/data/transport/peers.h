@@ -91,8 +91,9 @@ class Peers {
   void send_acknowledgements();
   // Sends the newest version of this node, unless the peer knows it already.
   void tell_newest(NodeNumber to);
-  // Passes the queued items to the network. `map`: the version that this node has applied.
-  void flush(LogIndex map);
+  // Passes the queued items to the network. `map`: the version that this node has applied. With
+  // `holds_changes`, a peer for which only changes are queued gets nothing yet.
+  void flush(LogIndex map, bool holds_changes);
 
   // --- receiving --------------------------------------------------------------------------------
   // REQUIRES: the frame is from the peer's current process.

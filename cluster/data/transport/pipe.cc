@@ -293,7 +293,7 @@ bool Pipe::receive_part(uint64_t number, uint64_t head, std::string_view bytes,
 
 void Pipe::restart() {
   left_before_restart_ = std::exchange(left_, 0);
-  refused_until_ = 0;
+  refused_until_ = last_message_ = 0;
   parts_.clear();
   buffers_.clear();
   change_block_ = other_block_ = buffers_.end();

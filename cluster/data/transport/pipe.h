@@ -58,7 +58,10 @@ class Pipe {
   void add_change(const EncodedItem& item);
   void add_large_change(ItemPieces pieces);
 
-  void add(const EncodedItem& item) { append(item, false); }
+  void add(const EncodedItem& item) {
+    append(item, false);
+    last_message_ = last_added();
+  }
 
   // Drops the queued changes, as the limit does.
   void drop_changes();
@@ -81,6 +84,9 @@ class Pipe {
   [[nodiscard]] bool may_delay() const {
     return !can_send() && unreported_ < std::min(kUnreportedMax, waiting_max_ / 64);
   }
+
+  // Returns true if an item other than a change has yet to be sent.
+  [[nodiscard]] bool has_unsent_message() const { return last_message_ > acknowledged_ + sent_; }
 
   // Undoes the last next(), whose frame surely was not sent.
   void take_back(const Frame& frame);
@@ -232,6 +238,7 @@ class Pipe {
   uint64_t left_before_ = 0;  // `left_` before the last next()
   uint64_t left_before_restart_ = 0;
   uint64_t refused_until_ = 0;
+  uint64_t last_message_ = 0;  // the position of the last item that is not a change
   uint64_t acknowledged_ = 0;  // the number of the last acknowledged part
   size_t sent_ = 0;            // how many of `parts_` are in flight
   size_t waiting_ = 0;         // the bytes of `parts_`

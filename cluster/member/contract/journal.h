@@ -27,6 +27,12 @@ class Journal {
 
   // Returns how many more bytes may queue for the disk. At 0, replicas accept no more changes.
   [[nodiscard]] virtual uint64_t room() const { return std::numeric_limits<uint64_t>::max(); }
+
+  // Returns true if every change waits for an fsync, as under `appendfsync always`.
+  [[nodiscard]] virtual bool syncs_each_commit() const { return false; }
+
+  // While this is set, the changes of this turn and later ones begin no fsync. request_sync() does.
+  virtual void hold_syncs(bool /*holds*/) {}
 };
 
 }  // namespace quoris::member

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/units.h"
 
 namespace quoris::sim {
@@ -50,6 +51,10 @@ void SimClock::set_rate(int64_t ppm, bool is_slew) {
 uint64_t SimClock::unslewed_ns() {
   return anchor_unslewed_ns_ +
          (is_slewed_ ? (now_us() - anchor_true_us_) * kNsPerUs : local_ns() - anchor_local_ns_);
+}
+
+uint64_t SimClock::thread_wait_ns() {
+  return QUORIS_LIMIT("sim: nodes wait for a core half of the time", 0, local_ns() / 2);
 }
 
 uint64_t SimClock::to_true_us(uint64_t delay_us) const {

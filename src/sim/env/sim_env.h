@@ -45,6 +45,8 @@ class SimClock final : public Clock {
 
   [[nodiscard]] uint64_t thread_cpu_ns() override { return local_ns(); }
 
+  [[nodiscard]] uint64_t thread_wait_ns() override;
+
   // True microseconds since the simulation began, as far as this process has come.
   [[nodiscard]] uint64_t now_us() const {
     return busy_until_us_ > queue_.now_us() ? busy_until_us_ : queue_.now_us();

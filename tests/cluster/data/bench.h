@@ -106,6 +106,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   bool names_keys = false;                 // keys_of() knows the keys of "GET key..."
   std::function<void(topology::ClusterMap&)> edit_map;  // called by begin_epoch(), if set
   std::function<uint64_t()> cpu_ns = [] { return uint64_t{0}; };
+  bool lacks_cpu = false;    // the node waits for a core all the time, under `appendfsync always`
+  bool holds_syncs = false;  // as the data path has last asked
   store::Store store;
   store::Outbox outbox;
   std::optional<ReplicatorParts> parts;
@@ -133,6 +135,10 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void request_sync() override {}
 
   [[nodiscard]] uint64_t room() const override { return room_left; }
+
+  [[nodiscard]] bool syncs_each_commit() const override { return lacks_cpu; }
+
+  void hold_syncs(bool holds) override { holds_syncs = holds; }
 
   [[nodiscard]] bool send(NodeNumber to, const Frame& turn) override;
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
