@@ -45,7 +45,7 @@ void CommitDelay::on_command(Client client, uint64_t change, uint64_t now_us) {
   connection.change = change;
   connection.turn = turn_;
   if (std::popcount(connection.returns) <
-      QUORIS_LIMIT("data: every client counts as returning", kReturnsMin, 0)) {
+      QUORIS_LIMIT("sim: CPU is short, and all clients return", kReturnsMin, 0)) {
     batch_.is_urgent = true;
     return;
   }

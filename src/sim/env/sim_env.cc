@@ -53,8 +53,9 @@ uint64_t SimClock::unslewed_ns() {
          (is_slewed_ ? (now_us() - anchor_true_us_) * kNsPerUs : local_ns() - anchor_local_ns_);
 }
 
+// CommitDelay uses the same limit, because a hold needs both of its conditions.
 uint64_t SimClock::thread_wait_ns() {
-  return QUORIS_LIMIT("sim: nodes wait for a core half of the time", 0, local_ns() / 2);
+  return QUORIS_LIMIT("sim: CPU is short, and all clients return", 0, local_ns() / 2);
 }
 
 uint64_t SimClock::to_true_us(uint64_t delay_us) const {
