@@ -128,7 +128,8 @@ bool is_better_sequenced(const PipelineWindow& window, const Situation& situatio
     return !probe.may_start({.kind = member::Work::local_read, .order = {.is_strict = true}});
   // Each such read would hold the pipeline for two round trips. But none may overtake a split read
   // that may be sent again.
-  return situation.has_open_slots && window.size() > 2 && !probe.has_all_partitions() &&
+  const size_t size_min = situation.has_open_slots ? 3 : pipeline_limits::kReadsAheadMax;
+  return window.size() >= size_min && !probe.has_all_partitions() &&
          probe.may_start({.kind = member::Work::command}) && !probe.conditions().is_nested &&
          alternates_with_requests(window, probe);
 }
