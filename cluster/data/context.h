@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -29,9 +30,11 @@
 #include "cluster/data/resync/resync_scheduler.h"
 #include "cluster/data/staging/staging_area.h"
 #include "cluster/data/transactions/records.h"
+#include "cluster/data/transactions/run_budget.h"
 #include "cluster/data/transport/busy_watch.h"
 #include "cluster/data/transport/peers.h"
 #include "cluster/data/transport/transfer_watch.h"
+#include "cluster/member/contract/delegation.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
@@ -244,6 +247,16 @@ class Context {
     return *runner;
   }
 
+  // Returns true if all members know delegated commands.
+  [[nodiscard]] bool can_delegate() const { return can_delegate_; }
+
+  [[nodiscard]] member::DelegatedRunner& delegated_runner() {
+    if (delegated_runner_ == nullptr) delegated_runner_ = transactions().make_delegated_runner();
+    return *delegated_runner_;
+  }
+
+  [[nodiscard]] RunBudget& run_budget() { return run_budget_; }
+
   [[nodiscard]] Records& records() { return records_; }
 
   [[nodiscard]] const Records& records() const { return records_; }
@@ -334,6 +347,7 @@ class Context {
   topology::ClusterMap map_;
   std::vector<NodeNumber> primaries_;  // from `map_`, dense enough to stay in the cache
   bool is_open_ = false;
+  bool can_delegate_ = false;
   mutable std::optional<uint64_t> lease_until_us_;
   uint16_t count_;
   ResultTable::Limits result_limits_;
@@ -361,6 +375,8 @@ class Context {
   ReplicationStats stats_;
   member::TransactionStats transaction_stats_;
   member::Footprint footprint_;
+  std::unique_ptr<member::DelegatedRunner> delegated_runner_;
+  RunBudget run_budget_;
   Tally::Sum unanswered_bytes_ = Tally::make_sum();
   Tally::Sum result_bytes_ = Tally::make_sum();
 };

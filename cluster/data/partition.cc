@@ -241,7 +241,7 @@ void Partition::state_fsync() {
 // Only nodes that read ask whether their replicas are stable, and the sequencer about a prepare
 // record. Telling all replicas of all changes would make every write pay for it.
 void Partition::share_acknowledgement(const Acknowledged& own) {
-  const bool is_prepared = leadership_->participant().is_prepared();
+  const bool is_prepared = leadership_->participant().has_countable_record();
   if (context_.readers().empty() && !is_prepared) return;
   for (const NodeNumber node : entry_.replicas) {
     const bool is_wanted =

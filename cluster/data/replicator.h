@@ -86,6 +86,7 @@ class Replicator final : public store::BatchListener {
   void on_withdrawn(NodeNumber from, const Withdrawal& withdrawal);
 
   void on_accusation(NodeNumber from, const member::Accusation& accusation) {
+    sequencer_.on_accusation(accusation);
     coordinator_.on_accusation(from, accusation);
   }
 

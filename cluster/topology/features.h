@@ -25,10 +25,11 @@ enum class Feature : uint8_t {
   // Reads a stored map: whether the release that last ran on a directory applied edited users.
   stored_adopted_users,
   // Gates for rolling upgrades.
-  slow_disk_reports,  // the message SlowDisk
-  early_revocations,  // a member confirms a revocation while it loads its data
-  bundled_pops,       // blocking pops in bundles
-  pipelined_watches,  // placeholders for the versions of watched keys
+  slow_disk_reports,   // the message SlowDisk
+  early_revocations,   // a member confirms a revocation while it loads its data
+  bundled_pops,        // blocking pops in bundles
+  pipelined_watches,   // placeholders for the versions of watched keys
+  delegated_commands,  // the step RunStep, and commands that the sequencer returns
 };
 
 // The version of project() in CMakeLists.txt.

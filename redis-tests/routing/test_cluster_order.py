@@ -136,10 +136,10 @@ class ThreeNodes(unittest.TestCase):
         counter, other = self.key_at(self.far), self.key_at(self.near)
         client_id = producer.call("CLIENT", "ID")
         self.slow_down()
-        # ZUNIONSTORE can't run at the sequencer, so each round waits for the slow link.
+        # SORT can't go to the sequencer, so each round waits for the slow link.
         slow = self.key_at(self.far)
         one_round = [("MULTI",), ("INCR", counter), ("INCR", other), ("EXEC",),
-                     ("ZUNIONSTORE", slow, 1, slow)]
+                     ("SORT", slow, "STORE", slow)]
         producer.send_raw(b"".join(map(encode, one_round * 100)))
         wait_until(lambda: killer.call("GET", counter) is not None, "the pipeline has begun")
         killer.call("CLIENT", "KILL", "ID", client_id)

@@ -30,6 +30,22 @@ class Copies(ClusterTest):
             self.assertEqual(run_between_writes(client, *command), reply)
         self.assertLess(borrowed_bytes(cluster), MIB)
 
+    def test_a_pipeline_of_any_types_takes_few_batches_and_fetches_nothing(self):
+        cluster = self.cluster(3, *SHAPE, "--replication-factor", "1")
+        sequencer = cluster.sequencer()
+        client = self.enterContext(sequencer.client())
+        writes = [(name, f"{name}:{number}", *arguments) for number in range(20)
+                  for name, *arguments in (("HINCRBY", "field", 1), ("RPUSH", "item"),
+                                           ("APPEND", "x"), ("JSON.ARRAPPEND", ".", 1))]
+        for number in range(20):
+            client.call("JSON.SET", f"JSON.ARRAPPEND:{number}", "$", "[]")
+        for count in (1, 2):
+            before = int(sequencer.info("transactions")["transaction_batches"])
+            self.assertEqual({reply.plain() for reply in client.pipeline(writes)}, {count})
+            batches = int(sequencer.info("transactions")["transaction_batches"]) - before
+            self.assertIn(batches, range(1, 5))
+        self.assertEqual(borrowed_bytes(cluster), 0)
+
     def test_a_returning_sequencer_waits_for_its_own_replica(self):
         cluster = self.cluster(3, *SHAPE, "--memory-limit", "256mb")
         sequencer = cluster.sequencer()

@@ -563,6 +563,8 @@ inline constexpr std::string_view kSequencedUnstable =
     "KEYS, or use fewer keys per call";
 inline constexpr std::string_view kSequencedKilled =
     "ERR nothing was done: the script was killed by a user with SCRIPT KILL or FUNCTION KILL";
+inline constexpr std::string_view kHarmfulCommand =
+    "ERR nothing was done: this command stalled or crashed its primary, so it was not retried";
 inline constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot";
 inline constexpr std::string_view kSlotOutOfRange = "ERR Invalid or out of range slot";

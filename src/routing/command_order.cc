@@ -1,12 +1,12 @@
 #include "routing/command_order.h"
 
 #include <algorithm>
-#include <array>
 
 #include "base/text.h"
 #include "cluster/topology/slot.h"
 #include "server/connection/session.h"
 #include "server/exec/key_use.h"
+#include "server/exec/rights/rights.h"
 #include "server/runtime/formation_gate.h"
 
 namespace quoris::server {
@@ -18,13 +18,6 @@ namespace {
 
 // A larger command stays with its primary, where transaction-size-limit doesn't apply.
 constexpr size_t kSequencedBytesMax = size_t{64} << 10;
-
-// These use a small part of a string that may be large, but the sequencer would fetch all of it.
-bool uses_part_of_string(const command::Command& command) {
-  constexpr std::array<std::string_view, 5> kNames = {"APPEND", "GETRANGE", "SETRANGE", "STRLEN",
-                                                      "SUBSTR"};
-  return std::ranges::contains(kNames, command.spec->name);
-}
 
 // Returns the row of a command that runs on the client's node.
 Work local_work(const command::Command& command) {
@@ -68,12 +61,11 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
   // A command with several keys may write far more than its arguments, as SUNIONSTORE does.
   if (!has_one_key(command) && command.spec->split == command::Split::none &&
       group != command::CommandGroup::list) {
-    return Sequencing::never;
+    return command::takes_keys(command) && !needs_rules(command) ? Sequencing::if_delegated
+                                                                 : Sequencing::never;
   }
-  if (command.spec->name == "MOVE") return Sequencing::never;  // it writes the whole value
-  const bool fetches_little = group == command::CommandGroup::string ? !uses_part_of_string(command)
-                                                                     : reads_only_metadata(command);
-  return fetches_little ? Sequencing::always : Sequencing::if_replicated;
+  if (command.spec->name == "MOVE") return Sequencing::if_delegated;  // it writes the whole value
+  return fetches_little(command) ? Sequencing::always : Sequencing::if_replicated;
 }
 
 Work work_of(Session& session, const command::Command* command) {

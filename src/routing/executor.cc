@@ -160,7 +160,9 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
                      ForwardedCaller& caller) {
   QUORIS_ASSERT(runtime_.knows_time());  // a node gets no lease before it knows the time
   const bool is_sequenced = exec_.sequenced() != nullptr;
-  caller.db = is_sequenced ? runtime_.layout().workspace(DbIndex{0}) : DbIndex{raw(partition)};
+  const bool is_in_workspace =
+      is_sequenced && partition == member::sequencer_of(runtime_.partitions());
+  caller.db = is_in_workspace ? runtime_.layout().workspace(DbIndex{0}) : DbIndex{raw(partition)};
   caller.is_in_partition = true;
   caller.may_redirect = request.may_redirect() && !is_sequenced;
   if (request.database() != DbIndex{0}) [[unlikely]]

@@ -29,6 +29,8 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
   if (uses_indexes(*command)) footprint.is_whole = true;
   if (!keys) return;
+  footprint.is_plain = command->spec->handler != nullptr;
+  footprint.fetches_little = fetches_little(*command);
   footprint.script += script_id(*command, words_);
   footprint.is_splittable =
       command->spec->split == command::Split::by_key && !command->has(command::denyoom);
@@ -45,6 +47,7 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   footprint.keys.clear();
   if (footprint.keys.capacity() > kKeptWordsMax) footprint.keys.shrink_to_fit();
   footprint.is_open_ended = footprint.is_splittable = footprint.is_whole = false;
+  footprint.is_plain = false;
   footprint.script = 0;
   RemoteRequestReader request(content);
   const bool is_link_transaction = request.kind() == Kind::link_transaction;
@@ -55,6 +58,9 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   add_request(request, footprint);
   if (words_.capacity() > kKeptWordsMax) std::vector<std::string_view>().swap(words_);
   if (request.kind() != Kind::command) footprint.is_splittable = false;
+  footprint.is_plain = footprint.is_plain && request.kind() == Kind::command &&
+                       !footprint.is_open_ended && !footprint.is_whole && !is_link_transaction &&
+                       !request.stamp() && !request.known_batch();
 
   // The link must know beforehand in which partitions a request takes its place in the order.
   footprint.is_whole = footprint.is_whole || (is_link_transaction && footprint.is_open_ended) ||

@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "routing/delegated_runner.h"
 #include "routing/locked_exports.h"
 #include "routing/search/search_service.h"
 #include "routing/shared_data.h"
@@ -33,18 +34,9 @@ namespace {
 
 std::string_view error_of(member::TransactionFailure failure) {
   if (failure == member::TransactionFailure::too_large) return errors::kSequencedTooLarge;
+  if (failure == member::TransactionFailure::harmful) return errors::kHarmfulCommand;
   return failure == member::TransactionFailure::killed ? errors::kSequencedKilled
                                                        : errors::kSequencedUnstable;
-}
-
-// Adds what the counters have gained between `from` and `to`. A sequenced run never evicts.
-void add_growth(store::KeyspaceStats& sum, const store::KeyspaceStats& from,
-                const store::KeyspaceStats& to) {
-  using Stats = store::KeyspaceStats;
-  for (const auto counter :
-       {&Stats::hits, &Stats::misses, &Stats::expired, &Stats::expired_fields, &Stats::changes}) {
-    sum.*counter += to.*counter - from.*counter;
-  }
 }
 
 }  // namespace
@@ -219,7 +211,7 @@ void TransactionRunner::end_run(size_t kept) {
   reports_.drop_after(end.reports);
   store::KeyspaceStats& stats = runtime_.stats().keyspace;
   stats = start_.stats;
-  reports_.add([&stats, from = stats, to = end.stats] { add_growth(stats, from, to); }, 0);
+  reports_.add([&stats, from = stats, to = end.stats] { add_counter_growth(stats, from, to); }, 0);
   exec_.set_sequenced(nullptr);
   storage_.use_rng(nullptr);
   runtime_.pin_time(std::nullopt);
@@ -238,6 +230,40 @@ void TransactionRunner::publish() {
 
 void TransactionRunner::abandon_messages() {
   if (!std::exchange(messages_, {}).empty()) shared_.replication().note_abandoned_messages();
+}
+
+std::unique_ptr<member::DelegatedRunner> TransactionRunner::make_delegated_runner() {
+  return std::make_unique<DelegatedRunner>(runtime_, storage_, exec_);
+}
+
+void TransactionRunner::begin_adoption() {
+  messages_.clear();
+  reports_.drop_all();
+  shared_.spools().keep_run(0, 0);
+}
+
+void TransactionRunner::adopt(std::string_view content, std::string_view effects) {
+  // The sequencer throttles a writer by the indexing of this node's own replicas.
+  if (storage_.indexing().is_used()) [[unlikely]] {
+    Footprint footprint;
+    footprints_.find(content, footprint);
+    for (const Footprint::Key& key : footprint.keys)
+      storage_.indexing().note_sequenced(RemoteRequestReader(content).address(), key.name);
+  }
+  if (effects.empty() || QUORIS_PLANTED("delegation: the effects of a command are dropped")) return;
+  // Followers must learn that a text is missing.
+  DelegatedEffects decoded = decode_fields<DelegatedEffects>(effects).value_or(
+      DelegatedEffects{.texts = {{.text = {}, .is_lost = true}}, .events = {}});
+  for (const DelegatedEffects::Text& one : decoded.texts) {
+    shared_.spools().keep({.text = one.text,
+                           .first_db = one.first_db,
+                           .last_db = one.last_db,
+                           .is_lost = one.is_lost,
+                           .unportable = one.unportable});
+  }
+  for (DelegatedEffects::Event& event : decoded.events) {
+    messages_.push_back({.channel = std::move(event.channel), .text = std::move(event.text)});
+  }
 }
 
 // --- tracing ------------------------------------------------------------------------------------

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -59,6 +60,10 @@ class TransactionRunner final : public member::TransactionRunner {
 
   [[nodiscard]] uint64_t begin_trace(NodeNumber from, std::string_view content) override;
   void trace(uint64_t id, member::TransactionEvent event, uint32_t detail) override;
+
+  [[nodiscard]] std::unique_ptr<member::DelegatedRunner> make_delegated_runner() override;
+  void begin_adoption() override;
+  void adopt(std::string_view content, std::string_view effects) override;
 
  private:
   // The random numbers of one request. Secrets come from the node's own generator.

@@ -130,6 +130,8 @@ bool ConnectionOrder::may_be_sequenced(const OrderedWork& work) const {
   const member::Sequencing sequencing = work.order.sequencing;
   if (!work.is_for_partition() || sequencing == member::Sequencing::never) return false;
   if (sequencing == member::Sequencing::always) return true;
+  if (work.kind == Work::request && context_.can_delegate()) return true;
+  if (sequencing == member::Sequencing::if_delegated) return false;
   const topology::Partition* const own = context_.entry(work.partition);
   const topology::Partition* const first = context_.entry(sequencer());
   return own != nullptr && first != nullptr &&
@@ -267,9 +269,16 @@ void ConnectionOrder::note_answered(Ticket split_read) {
 }
 
 void ConnectionOrder::on_parked(const OpenRequest& request) {
-  note_redirected(request.command.script);
   Connection& connection = at(request.command.connection);
   Entry& entry = entry_of(connection, request.command.ticket);
+  if (request.command.partition == sequencer()) {
+    member::Footprint& footprint = context_.footprint();
+    context_.transactions().find_footprint(request.command.content, footprint);
+    QUORIS_ASSERT(!footprint.keys.empty());
+    entry.work.partition = context_.partition_of(footprint.keys.front().name);
+  } else {
+    note_redirected(request.command.script);
+  }
   entry.state = State::parked;
   entry.parked_id = request.id;
   connection.open.add({.kind = Work::transaction}, true);
@@ -481,12 +490,18 @@ void ConnectionOrder::try_redirect(Connection& connection, Entry& entry, Callbac
     QUORIS_REACHED("data: a redirect waits for a request in flight");
     return next_turn_.push_back(connection.id);
   }
+  // A returned command needs no probe: its answer has shown that all earlier ones are decided.
+  if (entry.work.kind == Work::transaction) {
+    if (!connection.open.may_start({.partition = entry.work.partition})) return;
+    entry.state = State::redirected;
+    return coordinator_->redirect(id, entry.work.partition);
+  }
   const OrderedWork copy{.kind = Work::transaction};
   if (!connection.open.may_start(copy)) return;
   const bool has_failed = has_failed_probe(connection, copy);
   if (!has_failed && awaits_probes(connection, copy)) return;
   entry.state = State::redirected;
-  if (!has_failed) return coordinator_->redirect(id);
+  if (!has_failed) return coordinator_->redirect(id, sequencer());
   callbacks.emplace_back([this, id] { coordinator_->end_parked(id, Outcome::refused, {}); });
 }
 

@@ -11,6 +11,8 @@
 // A script that needs another partition is redirected by its primary. It stays parked in its lane
 // while a copy runs at the sequencer. This node then sends that script to the sequencer at once,
 // until enough calls in a row have stayed in their partitions. The script then *returns*.
+// A command that is too heavy for a batch goes the other way: it stays parked in the sequencer's
+// lane while a copy runs at its primary.
 // docs/internals/requests.md, "Order of a connection".
 #pragma once
 
@@ -96,8 +98,8 @@ class ConnectionOrder {
     held,
     started,
     answered,    // a split read has all its responses
-    parked,      // a script waits to be sent to the sequencer
-    redirected,  // its copy is at the sequencer, or it is a pop that the server runs anew
+    parked,      // a script waits to go to the sequencer, or a returned command to its primary
+    redirected,  // its copy has gone there, or it is a pop that the server runs anew
     ended,
   };
 

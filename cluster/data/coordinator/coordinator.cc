@@ -382,7 +382,10 @@ void Coordinator::park(OpenRequest& request) {
   // No attempt has changed anything, or the primary would have found its result.
   if (request.effect() == Effect::in_doubt) request.set_effect(Effect::ran);
   if (request.command.bundle != nullptr) return on_bundle_returned(request);
-  if (request.command.script == 0 || request.is_given_up()) return end(request, Outcome::refused);
+  const bool can_go_elsewhere = request.command.partition == sequencer_
+                                    ? request.command.ticket != 0
+                                    : request.command.script != 0;
+  if (!can_go_elsewhere || request.is_given_up()) return end(request, Outcome::refused);
   request.set_state(Attempt::parked);
   delegate_.on_parked(request);
 }
@@ -394,11 +397,11 @@ bool Coordinator::has_sent_successor(uint64_t id) {
   return later->id > id;
 }
 
-void Coordinator::redirect(uint64_t id) {
+void Coordinator::redirect(uint64_t id, PartitionIndex to) {
   Command copy = lanes_.find(id)->command;
-  copy.partition = sequencer_;
+  copy.partition = to;
   copy.ticket = 0;
-  copy.timeout_us = delegate_.timeouts().transaction_us();
+  copy.timeout_us = 0;
   submit(std::move(copy), [this, id](Outcome outcome, std::string&& reply) {
     end_parked(id, outcome, std::move(reply));
   });
@@ -414,8 +417,9 @@ void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) 
   }
   // The next call of the same script needs no attempt at the primary.
   OpenRequest* const next = request.next;
-  if (next != nullptr && next->command.script == request.command.script &&
-      next->state() == Attempt::queued && next->effect() == Effect::none && !next->is_given_up()) {
+  if (next != nullptr && request.command.script != 0 &&
+      next->command.script == request.command.script && next->state() == Attempt::queued &&
+      next->effect() == Effect::none && !next->is_given_up()) {
     park(*next);
   }
   end(request, outcome, std::move(reply));

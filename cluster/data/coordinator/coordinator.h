@@ -86,7 +86,8 @@ class Coordinator {
     // Called when a request ends, before its callback.
     virtual void on_ended(const Command& /*command*/, Outcome /*outcome*/) {}
 
-    // Called when a script was redirected. It waits for redirect() or end_parked().
+    // Called when a script was redirected, or the sequencer has returned a command. It waits for
+    // redirect() or end_parked().
     virtual void on_parked(const OpenRequest& /*request*/) {}
 
     // Called when a failover has undone a blocking command. Takes the requests behind it.
@@ -180,8 +181,9 @@ class Coordinator {
 
   // Returns true if a request behind this one in its lane still awaits the primary's answer.
   [[nodiscard]] bool has_sent_successor(uint64_t id);
-  // Submits a copy of a parked request to the sequencer. The request ends together with the copy.
-  void redirect(uint64_t id);
+  // Submits a copy of a parked request: a script's to the sequencer, and a returned command's to
+  // its partition. The request ends together with the copy.
+  void redirect(uint64_t id, PartitionIndex to);
   void end_parked(uint64_t id, Outcome outcome, std::string&& reply);
   // Submits the requests from on_pop_lost() as new ones. Those that may not run are refused.
   void resubmit(std::vector<SuspendedRequest>&& requests);

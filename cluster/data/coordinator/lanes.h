@@ -28,7 +28,7 @@ struct Lane;
 enum class Attempt : uint8_t {
   queued,        // not sent yet, refused, or withdrawn
   lost,          // it got no answer, and a retry is queued
-  parked,        // a redirected script, which holds back the rest of its lane
+  parked,        // a redirected script or a returned command; it holds back the rest of its lane
   sent,          // the primary's answer is awaited
   reconnecting,  // the same, but the link to the primary timed out behind a long command
   in_place,      // it has run directly on this node, and waits at the ReplyGate

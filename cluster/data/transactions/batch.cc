@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/member/contract/delegation.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -24,12 +25,6 @@ using member::TransactionFailure;
 // How the timeout of a step grows with earlier timeouts and with the size of the mutations.
 constexpr unsigned kTimeoutDoublingsMax = 3;
 constexpr size_t kMutationBytesPerUs = 20;
-
-// A run starts no further request after this much output, or after this share of
-// `replication-buffer-limit`. Its prepare records would otherwise overflow the replicas' queues at
-// each attempt.
-constexpr size_t kRunBytes = size_t{4} << 20;
-constexpr size_t kRunBufferShare = 4;
 
 // After this many runs a batch commits the requests that are ready instead of locking more. Its
 // time stops advancing, so that keys named after the time stay the same.
@@ -59,7 +54,8 @@ bool is_held_by_fault(const Context& context, const Transactions& requests) {
 }  // namespace
 
 Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
-             KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests)
+             KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests,
+             bool is_delegated)
     : context_(context),
       sender_(sender),
       cache_(cache),
@@ -72,7 +68,11 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper&
       fetcher_(context, locks_, cache, pins),
       began_us_(context.busy().working_us()),
       busy_before_us_(context.busy().busy_us()) {
-  take_in(0);
+  if (is_delegated) {
+    delegation_.emplace();
+  } else {
+    take_in(0);
+  }
 }
 
 void Batch::take_in(size_t first) {
@@ -103,6 +103,7 @@ std::vector<PartitionIndex> Batch::partitions() {
   std::vector<PartitionIndex> partitions;
   partitions.reserve(locks_.shares().size());
   for (const LockSet::Share* const share : locks_.shares()) {
+    if (delegation_ && phase_ == Phase::voted && !share->is_prepared) continue;
     if (share->epoch != Epoch{0}) partitions.push_back(share->partition);
   }
   return partitions;
@@ -122,6 +123,7 @@ void Batch::advance() {
     phase_ = Phase::voted;
     return;
   }
+  if (delegation_) return runs_ == 0 ? request_runs() : conclude_runs();
   if (!drop_cancelled()) return;
   if (std::exchange(needs_early_run_, false)) run_early();
   if (locks_.bytes() > context_.parts().transaction_bytes_max &&
@@ -142,6 +144,10 @@ void Batch::advance() {
   if (result.is_too_large) {
     requests_.front().failure = TransactionFailure::too_large;
     phase_ = Phase::failed;
+    return;
+  }
+  if (requests_.front().is_returned()) {
+    phase_ = Phase::cut_short;
     return;
   }
   ++context_.transaction_stats().reruns;
@@ -319,6 +325,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
     return;
   }
   if (answer.outcome != Outcome::done) return fail(partition);
+  if (purpose_of(answer.id) == Purpose::run) return on_run_answer(share, answer.reply);
   if (purpose_of(answer.id) == Purpose::query) return on_query_answers(partition, answer.reply);
   trace(phase_ == Phase::voting ? TransactionEvent::voted : TransactionEvent::lock_granted,
         raw(partition));
@@ -400,7 +407,14 @@ void Batch::run_request(Transaction& transaction, Workspace& workspace) {
   transaction.reply.clear();
   transaction.has_run = true;
   transaction.note(runner, TransactionEvent::run_started);
+  const bool is_bounded = transaction.venue != Venue::sequencer;
+  if (is_bounded) context_.delegated_runner().begin_command();
   context_.execute(transaction.from, request, transaction.reply);
+  if (is_bounded && context_.delegated_runner().end_command() >
+                        command_bytes_max(context_.parts().waiting_bytes_max)) {
+    QUORIS_REACHED("data: a heavy command leaves a batch of transactions");
+    transaction.venue = Venue::returned;
+  }
   transaction.note(runner, TransactionEvent::run_finished);
   workspace.end_request(context_.parts().outbox.open_batch().subspan(before));
   // If this run does not commit, the killed script must not run again.
@@ -427,8 +441,7 @@ Batch::Run Batch::run(Workspace& workspace) {
   Run result;
   size_t kept_mutations = 0;
   size_t reply_bytes = 0;
-  const size_t bytes_max =
-      std::min(kRunBytes, context_.parts().waiting_bytes_max / kRunBufferShare);
+  const size_t bytes_max = run_bytes_max(context_.parts().waiting_bytes_max);
   bool is_spent = false;
   for (Transaction& transaction : requests_) {
     const size_t known_keys = transaction.needs.keys.size();
@@ -436,6 +449,8 @@ Batch::Run Batch::run(Workspace& workspace) {
                                 runs_ == 1 && transaction.has_run && transaction.aborts == 0;
     std::string early_reply = is_early_reply ? transaction.reply : std::string();
     run_request(transaction, workspace);
+    is_spent = transaction.is_returned();
+    if (is_spent) break;
     if (is_early_reply) transaction.reply = std::move(early_reply);
     if (transaction.needs.keys.size() > known_keys) predictor_.remember(transaction);
     reply_bytes += transaction.reply.size();
@@ -518,8 +533,9 @@ void Batch::check_epochs() {
   for (LockSet::Share* const share : locks_.shares()) {
     if (phase_ > Phase::voting) return;
     // A yes vote outlives its epoch.
-    const bool is_needed =
-        phase_ == Phase::locking ? share->epoch != Epoch{0} : share->awaited != 0;
+    const bool is_needed = phase_ == Phase::locking && !share->is_prepared
+                               ? share->epoch != Epoch{0}
+                               : share->awaited != 0;
     const topology::Partition* const entry = context_.entry(share->partition);
     if (!is_needed || entry == nullptr || entry->epoch == share->epoch) continue;
     due_us_ =
@@ -533,7 +549,7 @@ void Batch::check_epochs() {
       QUORIS_REACHED("data: a lock request goes to the next primary");
       --awaited_;
       LockSet::withdraw_request(*share);
-      request_lock(*share);
+      delegation_ ? request_run(*share) : request_lock(*share);
     }
   }
 }

@@ -3,11 +3,14 @@
 // A batch locks what its requests are known to need, and runs them in a Workspace. If they meet
 // other keys, it locks those too and runs again. Then it prepares the locked partitions, or
 // validates the locks if nothing was written. The Sequencer decides what follows.
+// A *delegated* batch has only commands in one slot, which their primaries lock, run and prepare in
+// one step (batch_delegation.cc).
 // docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "cluster/data/transactions/key_predictor.h"
@@ -26,11 +29,13 @@ class Batch {
     voting,
     voted,        // all partitions have voted yes, so the batch may commit
     failed,       // the batch must be aborted, and its requests run again
+    cut_short,    // the same, because the delegated commands were too much for one batch
     unavailable,  // like `failed`, but a partition can't meet the level ALL
   };
 
   Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper& pins,
-        KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests);
+        KeyPredictor& predictor, TransactionQueue& queue, BatchId id, Transactions requests,
+        bool is_delegated);
 
   [[nodiscard]] BatchId id() const { return id_; }
 
@@ -48,7 +53,7 @@ class Batch {
   // From the voting phase on, these are the requests that will commit. The others were put back.
   [[nodiscard]] Transactions& requests() { return requests_; }
 
-  // Returns the partitions that may hold locks for this batch.
+  // Returns the partitions that may hold locks for this batch. Validated ones hold none.
   [[nodiscard]] std::vector<PartitionIndex> partitions();
 
   // Returns true if neither an answer nor an earlier batch is awaited.
@@ -67,6 +72,8 @@ class Batch {
   void advance();
   // `grant` is the decoded reply to a lock request, whose values are in the cache already.
   void on_answer(const Answer& answer, Grant* grant);
+  // Fails a delegated command, unless the batch commits or the accusation is withdrawn.
+  void on_accusation(uint64_t step_id, const member::Accusation& accusation);
   // Takes this batch's prepare record in a stable local replica as the partition's yes vote.
   void count_local_vote(PartitionIndex index, const Partition& partition);
   // Fails the first request if it has long been finding new keys. Returns false otherwise.
@@ -83,6 +90,22 @@ class Batch {
   struct Run {
     size_t kept = 0;  // the number of leading requests that count
     bool is_too_large = false;
+  };
+
+  struct Assignment {
+    PartitionIndex partition{0};
+    Transaction* command = nullptr;
+  };
+
+  struct Delegation {
+    std::vector<Assignment> assignments;  // by partition, and then in the batch's order
+    int64_t now_ms = 0;
+    bool may_write = false;
+    // These sum up the RunAnswers.
+    bool is_complete = true;
+    size_t results = 0;
+    size_t answer_bytes = 0;
+    uint32_t load = 0;
   };
 
   // Adds the needs of the requests from index `first` on.
@@ -117,6 +140,13 @@ class Batch {
   // Fails the batch's only request, or makes each of several run alone.
   void exceed_limit(member::TransactionFailure failure);
 
+  [[nodiscard]] std::span<const Assignment> assigned_to(PartitionIndex partition) const;
+  void request_runs();
+  void request_run(LockSet::Share& share);
+  void on_run_answer(LockSet::Share& share, std::string_view reply);
+  void conclude_runs();
+  void request_validations();
+
   Context& context_;
   StepSender& sender_;
   ValueCache& cache_;
@@ -127,6 +157,7 @@ class Batch {
   Level level_;
   LockSet locks_;
   ValueFetcher fetcher_;
+  std::optional<Delegation> delegation_;
   Phase phase_ = Phase::locking;
   size_t awaited_ = 0;
   unsigned runs_ = 0;

@@ -71,7 +71,8 @@ class LockSet {
     topology::Primary primary = {};
     uint64_t awaited = 0;  // the id of the step that has no answer yet, or 0
     uint64_t partition_bytes = 0;
-    bool has_grant = false;
+    bool has_grant = false;    // or the answer to a RunStep
+    bool is_prepared = false;  // that answer was a yes vote
     bool is_whole = false;
     size_t listings = 0;                        // how many of the batch's listings were requested
     std::pmr::vector<Key*> missing;             // keys that are still to be requested
@@ -83,6 +84,7 @@ class LockSet {
   explicit LockSet(uint16_t partitions) : partitions_(partitions) {}
 
   void add(const Needs& needs);
+  Share& add_share(PartitionIndex partition);
   // Requests a granted key again, this time with its value.
   void add_value(Key& key, ValueFetch fetch);
 
@@ -130,8 +132,6 @@ class LockSet {
   [[nodiscard]] size_t bytes() const { return bytes_ + queries_.bytes(); }
 
  private:
-  Share& add_share(PartitionIndex partition);
-
   uint16_t partitions_;
   std::pmr::monotonic_buffer_resource arena_;  // keeps the nodes close together in the CPU's cache
   std::pmr::deque<Key> keys_{&arena_};

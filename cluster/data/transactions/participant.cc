@@ -10,9 +10,11 @@
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
+#include "cluster/data/transactions/delegated_run.h"
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/delegation.h"
 #include "cluster/member/contract/timing.h"
 #include "store/catalog_key.h"
 #include "store/spool/spool_format.h"
@@ -20,8 +22,6 @@
 namespace quoris::data {
 
 namespace {
-
-bool locks_nothing(const LockStep& step) { return step.keys.empty() && !step.is_whole; }
 
 // Returns false for an abort, and for a query that only renews the locks.
 bool needs_locks(const StepAction& action) {
@@ -31,8 +31,12 @@ bool needs_locks(const StepAction& action) {
 
 // An encoded delete has no base version. Without one it would count as the delete of an absent key,
 // which invalidates no client-side cache. REQUIRES: the mutation has not been applied.
-void restore_base_version(store::Store& store, store::Mutation& mutation) {
+void restore_base_version(store::Store& store, store::Mutation& mutation,
+                          const store::Mutation* previous) {
   if (mutation.kind != store::MutationKind::remove) return;
+  // A rename has taken the entry away.
+  if (previous != nullptr && store::is_rename(previous->kind) && previous->value == mutation.key)
+    mutation.base_version = previous->base_version;
   store::Keyspace& keyspace = store.db(mutation.db);
   const store::Entry* const entry = keyspace.find(keyspace.hashed(mutation.key));
   if (entry != nullptr) mutation.base_version = entry->version();
@@ -99,6 +103,10 @@ void Participant::confirm(const Call& call) {
              .condition = confirmation_of(context_, count)});
 }
 
+void Participant::answer_at_once(const Call& call, std::string reply) {
+  context_.answer(call.from, {.id = call.id, .attempt = kStepAttempt, .reply = std::move(reply)});
+}
+
 void Participant::refuse(const Call& call, Outcome outcome) {
   context_.answer(call.from,
                   {.id = call.id, .attempt = kStepAttempt, .outcome = outcome, .reply = {}});
@@ -135,17 +143,31 @@ bool Participant::is_stalled() const {
 void Participant::on(const Call& call, LockStep& step) {
   if (!is_valid(step) || call.batch == BatchId{0} || is_outdated(call.batch)) return refuse(call);
   if (!step.is_first) return has_intact_locks(call.batch) ? grant(call, step) : refuse(call);
+  enqueue({.call = call, .step = std::move(step)});
+}
+
+void Participant::on(const Call& call, RunStep& step) {
+  if (call.batch == BatchId{0} || is_outdated(call.batch)) return refuse(call);
+  enqueue({.call = call, .run = std::move(step)});
+}
+
+void Participant::enqueue(Waiting&& next) {
   // The sequencer runs one batch at a time, so the earlier ones have ended.
   if (waiting_) refuse(std::exchange(waiting_, std::nullopt)->call);
   if (locks_.is_held() && !is_prepared_) release();
   // During rebalancing some partition is always in a transfer or a takeover, so a wide batch must
   // wait for these. It must not wait for an outage while it holds locks elsewhere.
-  if (is_stalled() && !locks_nothing(step)) return refuse(call);
-  waiting_ = Waiting{.call = call, .step = std::move(step)};
+  if (is_stalled() && !next.locks_nothing()) return refuse(next.call);
+  waiting_ = std::move(next);
   serve_waiting();
 }
 
 void Participant::serve_waiting() {
+  // The last primary has run the commands, and their replies are lost.
+  if (waiting_ && waiting_->run && is_prepared_ && locks_.batch() == waiting_->call.batch) {
+    QUORIS_REACHED("data: a repeated run finds its prepare record");
+    return refuse(std::exchange(waiting_, std::nullopt)->call);
+  }
   if (!waiting_ || locks_.is_held() || !queue_.is_open()) return;
   if (!context_.has_room_for_write(index_, 0)) return;
   // Every epoch begins with its replicas out of sync.
@@ -156,7 +178,8 @@ void Participant::serve_waiting() {
     return;
   }
   const Waiting next = *std::exchange(waiting_, std::nullopt);
-  if (locks_nothing(next.step)) return answer(next.call, Level::quorum);
+  if (next.run) return run(next.call, *next.run);
+  if (next.locks_nothing()) return answer(next.call, Level::quorum);
   if (lacks_replica) return refuse(next.call, Outcome::unavailable);
   grant(next.call, next.step);
 }
@@ -184,8 +207,23 @@ void Participant::grant(const Call& call, const LockStep& step) {
   if (!progress_.is_on_quorum(replica_.state().position.count)) {
     QUORIS_REACHED("data: a grant shows changes that are not on a quorum");
   }
-  context_.answer(call.from,
-                  {.id = call.id, .attempt = kStepAttempt, .reply = encode_grant(grant)});
+  answer_at_once(call, encode_grant(grant));
+}
+
+// Like a grant, the replies may show changes that can still be lost. Either vote waits for those.
+void Participant::run(const Call& call, const RunStep& step) {
+  if (!context_.run_budget().enter(call.batch)) return refuse(call);
+  DelegatedRun result = run_delegated(
+      context_, locks_,
+      {.partition = index_, .batch = call.batch, .sequencer = call.from, .step_id = call.id}, step);
+  has_run_ = true;
+  heard_us_ = context_.busy().working_us();
+  granted_ms_ = step.now_ms;
+  std::string reply = encode_fields(result.answer);
+  if (result.answer.is_prepared)
+    return prepare(call, Level::quorum, std::move(result.mutations), std::move(reply));
+  answer_at_once(call, std::move(reply));
+  if (!result.answer.is_complete) release();
 }
 
 // A long query makes this node busy, which extends the sequencer's timeout.
@@ -212,7 +250,7 @@ void Participant::on(const Call& call, QueryStep& step) {
 // The requests that have waited run first, so that a stream of batches can't starve them.
 void Participant::release() {
   locks_.release();
-  is_prepared_ = is_broken_ = false;
+  is_prepared_ = is_broken_ = has_run_ = false;
   queue_.on_locks_released();
   serve_waiting();
 }
@@ -234,16 +272,20 @@ void Participant::on(const Call& call, PrepareStep& step) {
   const bool is_well_formed =
       data::is_valid(step.level) && context_.replica_store().read(index_, step.mutations);
   if (!has_intact_locks(call.batch) || !is_well_formed) return refuse(call);
+  prepare(call, step.level, std::move(step.mutations));
+}
+
+void Participant::prepare(const Call& call, Level level, std::string mutations, std::string reply) {
   PartitionRecord record{.applied = context_.records().summary(index_).applied,
                          .prepared = PrepareRecord{.batch = call.batch,
                                                    .is_whole = locks_.is_whole(),
                                                    .keys = locks_.keys(),
-                                                   .mutations = std::move(step.mutations)}};
+                                                   .mutations = std::move(mutations)}};
   context_.records().write(index_, record, granted_ms_);
   locks_.restore(*record.prepared, context_.now_us());
   is_prepared_ = true;
   const bool is_early = QUORIS_PLANTED("transactions: a vote does not wait for a quorum");
-  answer(call, is_early ? Level::one : step.level);
+  answer(call, is_early ? Level::one : level, std::move(reply));
 }
 
 void Participant::on(const Call& call, ValidateStep& /*step*/) {
@@ -253,6 +295,7 @@ void Participant::on(const Call& call, ValidateStep& /*step*/) {
   } else {
     confirm(call);
   }
+  context_.delegated_runner().count_commands(call.batch);
   release();
 }
 
@@ -282,9 +325,11 @@ void Participant::apply() {
         "application's records, and rewrite what is missing. Check this machine's RAM and disk");
   }
   std::vector<store::Mutation> failed;
-  for (store::Mutation mutation : *mutations) {
+  const store::Mutation* previous = nullptr;
+  for (const store::Mutation& decoded : *mutations) {
     context_.parts().outbox.breath().work();
-    restore_base_version(context_.parts().store, mutation);
+    store::Mutation mutation = decoded;
+    restore_base_version(context_.parts().store, mutation, std::exchange(previous, &decoded));
     if (store::apply(context_.parts().store, mutation, true)) {
       context_.parts().outbox.emit(mutation);
     } else {
@@ -303,6 +348,7 @@ void Participant::apply() {
 
 void Participant::on(const Call& call, ApplyStep& /*step*/) {
   if (!is_started_) return refuse(call);
+  context_.delegated_runner().count_commands(call.batch);
   const Records::Summary record = context_.records().summary(index_);
   if (!is_prepared_ || !record.is_prepared || record.prepared != call.batch) {
     if (record.applied < call.batch) {

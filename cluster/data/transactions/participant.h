@@ -1,5 +1,5 @@
-// Participant: a primary's part in transactions. It grants locks, logs prepare records, and applies
-// or drops them when the sequencer tells it to.
+// Participant: a primary's part in transactions. It grants locks or runs delegated commands, logs
+// prepare records, and applies or drops them when the sequencer tells it to.
 //
 // Locks without a prepare record live in memory and may be dropped at any time; the batch is then
 // aborted. A prepare record outlives its primary, and only the sequencer's decision removes it.
@@ -38,14 +38,16 @@ class Participant {
   void on_step(NodeNumber from, BatchStep&& step);
   // Called for each change of the partition while locks are held.
   void on_change(std::span<const store::Mutation> batch);
-  // Grants the waiting lock request, if the partition is free.
+  // Serves the waiting LockStep or RunStep, if the partition is free.
   void serve_waiting();
   // Drops locks that the sequencer has abandoned, and asks it about an old prepare record.
   void tick();
 
   [[nodiscard]] bool is_idle() const { return !locks_.is_held() && !waiting_; }
 
-  [[nodiscard]] bool is_prepared() const { return is_prepared_; }
+  // Returns true if the sequencer may count a prepare record in its own replica as this vote. It
+  // can't for delegated commands, whose replies come with the vote.
+  [[nodiscard]] bool has_countable_record() const { return is_prepared_ && !has_run_; }
 
  private:
   struct Call {
@@ -56,10 +58,14 @@ class Participant {
 
   struct Waiting {
     Call call;
-    LockStep step;
+    LockStep step = {};
+    std::optional<RunStep> run = {};  // replaces `step`
+
+    [[nodiscard]] bool locks_nothing() const { return !run && step.keys.empty() && !step.is_whole; }
   };
 
   void on(const Call& call, LockStep& step);
+  void on(const Call& call, RunStep& step);
   void on(const Call& call, QueryStep& step);
   void on(const Call& call, PrepareStep& step);
   void on(const Call& call, ValidateStep& step);
@@ -73,7 +79,11 @@ class Participant {
   [[nodiscard]] bool is_outdated(BatchId batch) const;
   // Returns true during a takeover that has lasted too long for a batch to wait for it.
   [[nodiscard]] bool is_stalled() const;
+  void enqueue(Waiting&& next);
   void grant(const Call& call, const LockStep& step);
+  void run(const Call& call, const RunStep& step);
+  // Logs the prepare record of the held locks, and votes yes once that meets the level.
+  void prepare(const Call& call, Level level, std::string mutations, std::string reply = {});
   // Applies the prepare record's mutations. REQUIRES: a batch of the outbox is open.
   void apply();
   void report_loss(std::string_view what);
@@ -86,6 +96,7 @@ class Participant {
   void answer(const Call& call, Level level, std::string reply = {});
   // Answers once a quorum has also confirmed that this node is still the primary.
   void confirm(const Call& call);
+  void answer_at_once(const Call& call, std::string reply);
   void refuse(const Call& call, Outcome outcome = Outcome::refused);
 
   Context& context_;
@@ -98,6 +109,7 @@ class Participant {
   uint64_t created_us_;
   bool is_started_ = false;
   bool is_prepared_ = false;
+  bool has_run_ = false;      // the locks are those of a RunStep
   bool is_broken_ = false;    // a locked key has changed, so the batch must not commit
   bool is_applying_ = false;  // the changes of this moment are the batch's own
   int64_t granted_ms_ = 0;    // the time of the last grant, which dates the records of its batch

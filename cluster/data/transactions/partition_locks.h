@@ -49,10 +49,20 @@ class PartitionLocks {
 
   // REQUIRES: no other batch holds locks.
   void add(BatchId batch, const LockStep& step) {
-    batch_ = batch;
+    begin(batch);
     is_whole_ = is_whole_ || step.is_whole;
-    for (const WantedKey& key : step.keys) keys_.push_back(hash_bytes(key.name, secret_));
+    for (const WantedKey& key : step.keys) add_unsorted(key.name);
+    sort();
+  }
+
+  // The steps of add(), for keys that are found one by one.
+  void begin(BatchId batch) { batch_ = batch; }
+
+  void add_unsorted(std::string_view key) { keys_.push_back(hash_bytes(key, secret_)); }
+
+  void sort() {
     std::ranges::sort(keys_);
+    keys_.erase(std::ranges::unique(keys_).begin(), keys_.end());
   }
 
   void restore(const PrepareRecord& record, uint64_t now_us) {

@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "cluster/data/primary/admission.h"
 #include "cluster/data/request_faults.h"
+#include "cluster/data/transactions/delegated_run.h"
 #include "cluster/data/transactions/grant.h"
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/transactions/value_fetcher.h"
@@ -51,6 +52,14 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
     if (!key.reads_value) transaction.needs.keys.back().wanted = ValueFetch::never;
   }
   transaction.trace = context_.transactions().begin_trace(from, transaction.request.content);
+  if (footprint.is_plain && context_.can_delegate() && transaction.trace == 0 &&
+      transaction.level() == Level::quorum && transaction.is_in_one_slot(context_.key_layout())) {
+    transaction.venue = Venue::either;
+    // Beside transactions, it gets a value only once its size is known.
+    for (Needs::Key& key : transaction.needs.keys) {
+      if (!footprint.fetches_little) key.wanted = ValueFetch::never;
+    }
+  }
   queue_.add(std::move(transaction));
   delay_.on_request(context_.now_us());
   is_stalled_ = false;
@@ -72,6 +81,11 @@ void Sequencer::drop_requests_of(NodeNumber node) {
   if (batch_ && std::ranges::any_of(batch_->requests(), matches)) abort();
   queue_.drop_if(matches);
   limit_.forget(node);
+}
+
+void Sequencer::on_accusation(const member::Accusation& accusation) {
+  if (batch_ && (accusation.request & kAccusedStep) != 0)
+    batch_->on_accusation(accusation.request & ~kAccusedStep, accusation);
 }
 
 void Sequencer::refuse(const Transaction& transaction, Outcome outcome) {
@@ -307,8 +321,39 @@ Choice Sequencer::choose(Transaction& transaction) {
 
 void Sequencer::fill(Transactions& requests) {
   has_throttled_ = false;
-  queue_.fill(requests, [this](Transaction& one) { return choose(one); });
+  std::set<std::pair<NodeNumber, uint64_t>> returning;
+  const auto choose_or_return = [&](Transaction& one) {
+    const Choice choice = choose(one);
+    if (choice != Choice::run || !one.is_returned()) return choice;
+    // Only before a batch begins are all earlier requests of its connection decided.
+    if (requests.empty()) returning.insert(one.connection());
+    return Choice::wait;
+  };
+  queue_.fill(requests, run_bytes_max(context_.parts().waiting_bytes_max) / 2, choose_or_return);
+  if (!returning.empty()) return_heavy(returning);
   context_.touched().add(kSequencerPartition);
+}
+
+// The answer is confirmed, because a deposed sequencer can't know that no other attempt has run.
+void Sequencer::return_heavy(const std::set<std::pair<NodeNumber, uint64_t>>& connections) {
+  std::set<std::pair<NodeNumber, uint64_t>> returned;
+  const bool keeps_order = !QUORIS_PLANTED("delegation: requests overtake a returned command");
+  queue_.drop_if([&](const Transaction& one) {
+    if (!connections.contains(one.connection())) return false;
+    if (!returned.insert(one.connection()).second) {
+      if (keeps_order) refuse(one, Outcome::refused);
+      return keeps_order;
+    }
+    QUORIS_REACHED("data: the sequencer returns a heavy command");
+    if (keeps_order) limit_.note_refused(one.from, one.request);
+    own().leadership().gate().add({.to = one.from,
+                                   .answer = {.id = one.request.id,
+                                              .attempt = one.request.attempt,
+                                              .outcome = Outcome::redirected,
+                                              .reply = {}},
+                                   .condition = confirmation_of(context_, count())});
+    return true;
+  });
 }
 
 void Sequencer::advance_batch() {
@@ -328,8 +373,13 @@ void Sequencer::begin_batch() {
   // Each turn does some of the indexing that a throttled request waits for.
   is_stalled_ = requests.empty() && !has_throttled_;
   if (requests.empty()) return;
+  // A member may have been downgraded since the requests arrived.
+  if (!context_.can_delegate()) {
+    for (Transaction& one : requests) one.venue = Venue::sequencer;
+  }
   batch_.emplace(context_, sender_, cache_, pins_, predictor_, queue_,
-                 batch_id(epoch_, ++last_number_), std::move(requests));
+                 batch_id(epoch_, ++last_number_), std::move(requests),
+                 queue_.is_delegating() && context_.can_delegate());
 }
 
 void Sequencer::decide() {
@@ -380,7 +430,8 @@ void Sequencer::decide() {
 
 void Sequencer::abort() {
   QUORIS_REACHED("data: a batch is aborted");
-  ++context_.transaction_stats().aborts;
+  const bool is_cut_short = batch_->phase() == Batch::Phase::cut_short;
+  ++(is_cut_short ? context_.transaction_stats().reruns : context_.transaction_stats().aborts);
   batch_->trace(TransactionEvent::aborted);
   for (const PartitionIndex partition : batch_->partitions())
     sender_.abort(partition, batch_->id());
@@ -391,7 +442,7 @@ void Sequencer::abort() {
       refuse(one, Outcome::unavailable);
       return true;
     });
-  } else {
+  } else if (!is_cut_short) {
     for (Transaction& one : batch_->requests()) ++one.aborts;
   }
   queue_.put_back(batch_->requests());

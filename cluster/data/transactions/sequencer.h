@@ -13,7 +13,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
+#include <utility>
 
 #include "base/table_sizes.h"
 #include "cluster/data/partition.h"
@@ -38,6 +40,9 @@ class Sequencer {
   size_t cancel(NodeNumber from, std::span<const uint64_t> ids);
   // Drops a restarted node's requests, because its new process would take the answers for its own.
   void drop_requests_of(NodeNumber node);
+
+  // Ignores an accusation that names no RunStep.
+  void on_accusation(const member::Accusation& accusation);
 
   [[nodiscard]] bool kill_reruns() { return batch_ && batch_->kill_reruns(); }
 
@@ -101,6 +106,8 @@ class Sequencer {
   [[nodiscard]] bool wait_for_replica(Transaction& transaction);
   void begin_batch();
   void fill(Transactions& requests);
+  // Sends the first queued request of each of these connections back, and refuses their others.
+  void return_heavy(const std::set<std::pair<NodeNumber, uint64_t>>& connections);
   void advance_batch();
   [[nodiscard]] TransactionQueue::Choice choose(Transaction& transaction);
   // Returns true if `matches` holds for a partition that the transaction is known to need.
@@ -121,8 +128,9 @@ class Sequencer {
   PinKeeper pins_{context_, partitions_};
   KeyPredictor predictor_{context_, partitions_};
   TransactionQueue queue_;
-  // The limit has room for the full windows of 32 nodes (server/connection/backpressure.h).
-  QueueLimit limit_{{.requests = 32'768, .bytes = size_t{64} << 20}};
+  // The limit has room for the full windows of 16 nodes (server/connection/backpressure.h), or for
+  // the smallest shares of 10,000 clients.
+  QueueLimit limit_{{.requests = 131'072, .bytes = size_t{64} << 20}};
   std::optional<Batch> batch_;
   BatchDelay delay_;
 

@@ -12,7 +12,7 @@
 namespace quoris::data {
 
 // The purpose of a step. Its id contains the purpose and the partition, and is never 0.
-enum class Purpose : uint8_t { lock, vote, apply, ping, verdict, query };
+enum class Purpose : uint8_t { lock, vote, apply, ping, verdict, query, run };
 
 [[nodiscard]] Purpose purpose_of(uint64_t step_id);
 [[nodiscard]] PartitionIndex partition_of_step(uint64_t step_id);

@@ -87,7 +87,7 @@ struct PrepareStep {
   static constexpr FieldList<&PrepareStep::level, &PrepareStep::mutations> kFields{};
 };
 
-// Confirms that the locks of a batch without writes were never broken, and releases them.
+// Confirms that locks without a prepare record were never broken, and releases them.
 struct ValidateStep {
   static constexpr FieldList<> kFields{};
 };
@@ -120,8 +120,49 @@ struct QueryAnswers {
   static constexpr FieldList<&QueryAnswers::answers, &QueryAnswers::is_too_large> kFields{};
 };
 
+struct DelegatedCommand {
+  NodeNumber from{0};  // its coordinator
+  uint64_t id = 0;
+  std::string content;
+
+  static constexpr FieldList<&DelegatedCommand::from, &DelegatedCommand::id,
+                             &DelegatedCommand::content>
+      kFields{};
+};
+
+// Has the primary lock the commands' keys, run the commands, and prepare their changes. The answer
+// is a RunAnswer.
+struct RunStep {
+  int64_t now_ms = 0;      // the run's time is not before this
+  bool may_write = false;  // the batch has a write command, in any partition
+  std::vector<DelegatedCommand> commands = {};
+
+  static constexpr FieldList<&RunStep::now_ms, &RunStep::may_write, &RunStep::commands> kFields{};
+};
+
+struct CommandResult {
+  std::string reply = {};
+  std::string effects = {};  // opaque; see DelegatedRunner::take_effects()
+  bool is_heavy = false;     // if the batch does not commit, it must run as an ordinary request
+
+  static constexpr FieldList<&CommandResult::reply, &CommandResult::effects,
+                             &CommandResult::is_heavy>
+      kFields{};
+};
+
+struct RunAnswer {
+  std::vector<CommandResult> results = {};  // of the commands that were started
+  bool is_complete = false;                 // false: no result counts, and the locks are released
+  bool is_prepared = false;  // this is a yes vote; otherwise the locks await a ValidateStep
+  uint32_t load = 0;         // the node's RunBudget::load()
+
+  static constexpr FieldList<&RunAnswer::results, &RunAnswer::is_complete, &RunAnswer::is_prepared,
+                             &RunAnswer::load>
+      kFields{};
+};
+
 using StepAction = std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep,
-                                SelectiveLockStep, QueryStep>;
+                                SelectiveLockStep, QueryStep, RunStep>;
 
 // An Answer with this attempt number belongs to a BatchStep. Requests count theirs from 1.
 inline constexpr uint32_t kStepAttempt = 0;

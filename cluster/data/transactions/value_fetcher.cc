@@ -21,6 +21,9 @@ constexpr uint64_t kPinnedValueDivisor = 4;  // fetching a larger value pins its
 constexpr uint64_t kFetchedDivisor = 4;
 constexpr uint64_t kCatchingUpDivisor = 32;
 
+// A command that its primary can run fetches no more. Beyond that, a batch of its own costs less.
+constexpr uint64_t kDelegableFetchBytesMax = uint64_t{64} << 10;
+
 // The minimum lets a full node fetch small queues, so that consumers can drain them.
 uint64_t affordable_bytes(const Context& context, const ValueCache& cache, uint64_t divisor) {
   return std::max<uint64_t>((context.transactions().free_memory() + cache.memory()) / divisor,
@@ -88,7 +91,6 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
   std::vector<uint64_t>& lacking = transaction.needs.lacking;
   std::ranges::sort(lacking);
   lacking.erase(std::unique(lacking.begin(), lacking.end()), lacking.end());
-  if (await_unaffordable(transaction)) return false;
   uint64_t bytes = 0;
   uint64_t new_bytes = 0;
   for (const uint64_t id : lacking) {
@@ -96,6 +98,12 @@ bool ValueFetcher::fetch_for(Transaction& transaction) {
     bytes += key.bytes();
     if (key.wanted != ValueFetch::always) new_bytes += key.bytes();
   }
+  if (transaction.venue != Venue::sequencer && bytes > kDelegableFetchBytesMax) {
+    QUORIS_REACHED("data: a command with a large value leaves its batch");
+    transaction.venue = std::max(transaction.venue, Venue::primary);
+    return false;
+  }
+  if (await_unaffordable(transaction)) return false;
   if (bytes > bytes_max_ && !transaction.is_exempt_from_limit(context_.key_layout())) {
     await_replicas(transaction, bytes);
     return false;

@@ -1,6 +1,7 @@
 #include "cluster/data/transport/prefetcher.h"
 
 #include <optional>
+#include <ranges>
 #include <variant>
 
 #include "base/field_codec.h"
@@ -14,7 +15,7 @@ namespace {
 // If a batch of mutations is larger than this, only its first key is prefetched.
 constexpr size_t kDecodedBytesMax = 1024;
 
-// At most this many keys of a lock request are prefetched.
+// At most this many keys of a step are prefetched.
 constexpr uint64_t kLockedKeysMax = 8;
 
 // With this few partitions, their state stays in the CPU cache and needs no prefetching.
@@ -72,6 +73,10 @@ void Prefetcher::for_own_steps() {
     const BatchStep* const step = std::get_if<BatchStep>(&messages[i]);
     if (step == nullptr) break;
     add_step(step->where.partition, step->action.index());
+    if (const auto* const run = std::get_if<RunStep>(&step->action)) {
+      for (const DelegatedCommand& one : run->commands | std::views::take(kLockedKeysMax))
+        add_key_of(step->where.partition, one.content);
+    }
     const LockStep* lock = std::get_if<LockStep>(&step->action);
     if (lock == nullptr) lock = std::get_if<SelectiveLockStep>(&step->action);
     for (size_t k = 0; lock != nullptr && k < std::min(lock->keys.size(), kLockedKeysMax); ++k) {
@@ -88,6 +93,8 @@ void Prefetcher::add_item(NodeNumber from, std::string_view item) {
   constexpr int kNumbersOfStep = 3;
   constexpr int kNumbersOfSelectiveLock = 3;
   constexpr int kNumbersOfLock = 4;
+  constexpr int kNumbersOfRun = 2;
+  constexpr int kNumbersOfCommand = 2;
   Skimmer reader(item);
   uint64_t ordinal = 0;
   PartitionIndex partition{0};
@@ -112,6 +119,13 @@ void Prefetcher::add_item(NodeNumber from, std::string_view item) {
     uint64_t count = 0;
     if (!reader.skip_numbers(kNumbersOfStep) || !reader.get(action)) return;
     add_step(partition, action);
+    if (action == kActionIndex<RunStep> && reader.skip_numbers(kNumbersOfRun) &&
+        reader.get(count)) {
+      for (count = std::min(count, kLockedKeysMax); count > 0; --count) {
+        if (!reader.skip_numbers(kNumbersOfCommand) || !reader.get(bytes)) return;
+        add_key_of(partition, bytes);
+      }
+    }
     if (!is_lock(action)) return;
     const int numbers = action == kActionIndex<LockStep> ? kNumbersOfLock : kNumbersOfSelectiveLock;
     if (!reader.skip_numbers(numbers) || !reader.get(count)) return;
@@ -147,6 +161,12 @@ void Prefetcher::add_locked_key(PartitionIndex partition, DbIndex database, std:
   const store::PartitionLayout& layout = context_.replica_store().layout();
   if (raw(partition) >= partitions_.size() || raw(database) >= layout.databases()) return;
   keys_.add(layout.keyspace(partition, database), key);
+}
+
+void Prefetcher::add_key_of(PartitionIndex partition, std::string_view command) {
+  if (raw(partition) >= partitions_.size()) return;
+  if (const auto key = context_.executor().guess_key(partition, command))
+    keys_.add(key->db, key->name);
 }
 
 void Prefetcher::load() {

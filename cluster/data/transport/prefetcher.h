@@ -40,6 +40,7 @@ class Prefetcher {
   void add_mutations(std::string_view batch);
   // `action` is an index into StepAction.
   void add_step(PartitionIndex partition, uint64_t action);
+  void add_key_of(PartitionIndex partition, std::string_view command);
   void add_locked_key(PartitionIndex partition, DbIndex database, std::string_view key);
   // Prefetches all that was added.
   void load();

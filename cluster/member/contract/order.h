@@ -31,11 +31,13 @@ enum class Work : uint8_t {
   hint,
 };
 
-// Says whether a request for one partition may run at the sequencer instead.
+// Says whether a request for one partition may go to the sequencer instead. If all members support
+// delegation, every command may that is no script and is not marked `never`.
 enum class Sequencing : uint8_t {
   never,
   if_replicated,  // its values may be large, so the sequencer's node must have a replica
   always,
+  if_delegated,  // it may write far more than its arguments
 };
 
 struct Order {

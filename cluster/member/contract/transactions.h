@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,10 +39,12 @@ struct Footprint {
   };
 
   std::vector<Key> keys;
-  bool is_open_ended = false;  // the request may also use keys that it does not name
-  bool is_whole = false;       // the sequencer must lock all partitions for it
-  bool is_splittable = false;  // a read or delete, such as MGET or DEL, that could run key by key
-  uint64_t script = 0;         // identifies the request's scripts and functions; 0 if it has none
+  bool is_open_ended = false;   // the request may also use keys that it does not name
+  bool is_whole = false;        // the sequencer must lock all partitions for it
+  bool is_splittable = false;   // a read or delete, such as MGET or DEL, that could run key by key
+  bool is_plain = false;        // one command that uses only `keys`, so a primary can run it
+  bool fetches_little = false;  // that command uses only whole strings or metadata
+  uint64_t script = 0;          // identifies the request's scripts and functions; 0 if it has none
 };
 
 // What each locked partition has said of the REPLICAOF link. The bytes are opaque to the data path.
@@ -64,7 +67,7 @@ struct Refusals {
 };
 
 // Why the sequencer answers a transaction with an error instead of running it again.
-enum class TransactionFailure : uint8_t { too_large, unstable_keys, killed };
+enum class TransactionFailure : uint8_t { too_large, unstable_keys, killed, harmful };
 
 struct TransactionStats {
   // --- counted at the sequencer
@@ -85,6 +88,8 @@ struct TransactionStats {
   uint64_t commit_records = 0;
   uint64_t pinned_partitions = 0;
 };
+
+class DelegatedRunner;
 
 class TransactionRunner {
  public:
@@ -146,6 +151,13 @@ class TransactionRunner {
   [[nodiscard]] virtual uint64_t begin_trace(NodeNumber from, std::string_view content) = 0;
   // `detail` is the partition of the event, or the size of the batch. REQUIRES: `id` is not 0.
   virtual void trace(uint64_t id, TransactionEvent event, uint32_t detail) = 0;
+
+  // --- delegated commands (delegation.h) ---------------------------------------------------------
+  [[nodiscard]] virtual std::unique_ptr<DelegatedRunner> make_delegated_runner() = 0;
+  // At the sequencer these replace a run. adopt() takes each command's effects in the batch's
+  // order, for on_decided() and publish().
+  virtual void begin_adoption() = 0;
+  virtual void adopt(std::string_view content, std::string_view effects) = 0;
 };
 
 }  // namespace quoris::member

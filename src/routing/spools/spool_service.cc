@@ -141,19 +141,20 @@ std::optional<CutOrder> SpoolService::cut_in(const store::Mutation& mutation) co
 void SpoolService::keep_run(size_t units, size_t mutations) {
   kept_.clear();
   if (storage_.journal().map_generation() == 0 || mutations == 0) return;
-  for (size_t i = 0; i < units; ++i) {
-    const store::TextUnit unit = storage_.outbox().open_text().unit(i);
-    kept_.push_back({.entry = {.first_db = unit.first_db,
-                               .last_db = unit.last_db,
-                               .unportable = unit.unportable},
-                     .text = std::string(unit.text),
-                     .is_lost = unit.is_lost});
-  }
+  for (size_t i = 0; i < units; ++i) keep(storage_.outbox().open_text().unit(i));
   // Markers come last, because the snapshots begin when the whole batch is applied.
   for (const store::Mutation& mutation : storage_.outbox().open_batch().first(mutations)) {
     if (mutation.db != runtime_.layout().records(PartitionIndex{0})) continue;
     if (const auto order = cut_in(mutation)) kept_.push_back({.entry = {.cut = order->id}});
   }
+}
+
+void SpoolService::keep(const store::TextUnit& unit) {
+  if (storage_.journal().map_generation() == 0) return;
+  kept_.push_back(
+      {.entry = {.first_db = unit.first_db, .last_db = unit.last_db, .unportable = unit.unportable},
+       .text = std::string(unit.text),
+       .is_lost = unit.is_lost});
 }
 
 void SpoolService::commit_run() {

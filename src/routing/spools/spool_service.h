@@ -14,6 +14,7 @@
 #include "base/table_sizes.h"
 #include "routing/spools/merger.h"
 #include "routing/spools/protocol.h"
+#include "store/render/command_text.h"
 
 namespace quoris::server {
 
@@ -48,6 +49,8 @@ class SpoolService {
   // --- transactions ------------------------------------------------------------------------------
   // Copies the text and the cuts from the start of the open batch, before the run is undone.
   void keep_run(size_t units, size_t mutations);
+  // Adds a text to what keep_run() has kept.
+  void keep(const store::TextUnit& unit);
   // Spools what was kept. REQUIRES: the open batch will hold the commit record.
   void commit_run();
   // Begins the snapshots of the cuts in a batch that a primary has just applied.

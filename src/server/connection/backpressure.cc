@@ -33,9 +33,10 @@ void Backpressure::set_memory_limit(size_t bytes) {
 
 size_t Backpressure::open_request(const member::Command& command) {
   size_t cost = command.runs_script ? kScriptCostMin : kCommandCostMin;
-  const bool may_be_sequenced =
-      command.order.is_strict && command.order.sequencing != member::Sequencing::never;
-  if (may_be_sequenced || replication_.requests().is_transaction(command)) {
+  // Any other command that goes to the sequencer runs at its primary.
+  const bool is_sequenced_script = command.runs_script && command.order.is_strict &&
+                                   command.order.sequencing != member::Sequencing::never;
+  if (is_sequenced_script || replication_.requests().is_transaction(command)) {
     cost = kTransactionCostMin;
   }
   cost = std::max(cost, command.content.size() * cost_per_byte_);

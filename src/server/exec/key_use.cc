@@ -52,11 +52,19 @@ class CommandKeyUse final : public store::KeyUse {
   std::optional<std::vector<std::string_view>> unread_;  // sorted; built on first use
 };
 
-}  // namespace
-
 bool reads_only_metadata(const command::Command& command) {
   return command.parent == nullptr &&
          std::ranges::find(kMetadataCommands, command.spec->name) != kMetadataCommands.end();
+}
+
+}  // namespace
+
+bool fetches_little(const command::Command& command) {
+  constexpr auto kPartial =
+      std::to_array<std::string_view>({"APPEND", "GETRANGE", "SETRANGE", "STRLEN", "SUBSTR"});
+  return command.spec->group == command::CommandGroup::string
+             ? !std::ranges::contains(kPartial, command.spec->name)
+             : reads_only_metadata(command);
 }
 
 bool reads_value(const command::Command& command, const command::FoundKey& key) {

@@ -7,8 +7,9 @@
 
 namespace quoris::server {
 
-// Returns true if the command needs no value of any key, as DEL and TTL don't.
-[[nodiscard]] bool reads_only_metadata(const command::Command& command);
+// Returns true if the command needs no value, as DEL and TTL don't, or only whole strings. Others,
+// such as HGET and APPEND, use a small part of a value that may be large.
+[[nodiscard]] bool fetches_little(const command::Command& command);
 
 // Returns false if the command only replaces or deletes the key, or asks for its metadata.
 [[nodiscard]] bool reads_value(const command::Command& command, const command::FoundKey& key);

@@ -187,7 +187,7 @@ void CommitChecker::on_step_answer(const Change& change, const data::Answer& ans
     complain_of(change.partition,
                 fmt::format("{} leaves before a majority has logged change {}", what, count));
   }
-  if (purpose != data::Purpose::vote || is_confirmed_) return;
+  if ((purpose != data::Purpose::vote && purpose != data::Purpose::run) || is_confirmed_) return;
   // A primary that leads the next epoch too may send the vote in that epoch.
   const auto& prepares = prepares_[change.partition];
   const auto is_voted_on = [count](const auto& one) { return one.first.count == count; };
