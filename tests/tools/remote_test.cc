@@ -734,5 +734,23 @@ TEST_CASE("remote backup: a restore of the newest state continues it, and no oth
   CHECK(site.store.writers() == 1);
 }
 
+TEST_CASE("remote backup: a site that is lost twice has no gap", "[tools]") {
+  Site site;
+  Backup first(site);
+  first.run(2);
+  REQUIRE(site.restored() == first.key());
+  Backup second(site, "second", "two");
+  second.restored_from = site.last_manifest.newest_state;
+  second.run(8);
+  REQUIRE(site.restored() == second.key());
+  Backup third(site, "third", "three");
+  third.restored_from = site.last_manifest.newest_state;
+  third.run(8);
+  CHECK(site.restored() == third.key());
+  CHECK(third.upload().held_ms == 0);
+  third.run_days(8);
+  CHECK(site.store.writers() == 1);
+}
+
 }  // namespace
 }  // namespace quoris::tools::remote::remote_test

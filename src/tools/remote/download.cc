@@ -137,7 +137,9 @@ void warn_of_gap(const Survey& survey, const Candidate& chosen, const LineSink& 
   for (const Candidate& it : survey.candidates) {
     const bool has_more = !it.index->is_single() || suggests_loss(it.chain.bases.front().size,
                                                                   chosen.chain.bases.back().size);
-    const bool is_continued = it.is_daily() || it.index->writer == chosen.index->predecessor;
+    const bool is_continued =
+        it.is_daily() ||
+        std::ranges::contains(survey.indexes.readable, it.index->writer, &Index::predecessor);
     if (has_more && !is_continued && it.end_ms < chosen.begin_ms)
       end_ms = std::max(end_ms, it.end_ms);
   }

@@ -38,6 +38,15 @@ constexpr int64_t kSpareRounds = 2;  // by which an index may be late
 constexpr int64_t kConfirmRounds = 15;
 // A listing costs a request per page, so a longer one is made less often.
 constexpr size_t kFilesPerPage = 1'000;
+
+// Returns the index that continues a lost site's writer, or null.
+const Index* successor_of(std::string_view writer, const Index& own,
+                          const std::vector<Index>& others) {
+  if (own.predecessor == writer) return &own;
+  const auto found = std::ranges::find(others, writer, &Index::predecessor);
+  return found == others.end() ? nullptr : &*found;
+}
+
 constexpr int64_t kIndexesPerListing = 6;
 // The next upload waits for the removals.
 constexpr size_t kRemovalsMax = 2'000;
@@ -485,7 +494,7 @@ continuous::Retention Uploader::retention_of(const Index& index) const {
 
 int64_t Uploader::held_ms_of(const Index& other) const {
   if (other.is_single()) return 0;
-  if (other.writer == index_.predecessor) {
+  if (successor_of(other.writer, index_, claim_.others()) != nullptr) {
     const continuous::Marks none;
     return continuous::Retention{.options = options_, .marks = none}.newest_held_ms(
         restorable_bases(other));
@@ -502,8 +511,8 @@ bool Uploader::has_expired(std::string_view writer) const {
   const bool is_readable = other != claim_.others().end();
   if (is_readable && held_ms_of(*other) != 0) return false;
   const continuous::Retention retention = retention_of(own);
-  if (writer == own.predecessor)
-    return retention.has_lost_site_expired(own.continued_ms, restorable_bases(own).size());
+  if (const Index* const successor = successor_of(writer, own, claim_.others()))
+    return retention.has_lost_site_expired(successor->continued_ms, restorable_bases(own).size());
   const int64_t last_ms = is_readable ? other->end_ms().value_or(*start_ms) : *start_ms;
   return last_ms <= std::min(options_.release_ms, retention.time.now_ms - options_.retention_ms);
 }
