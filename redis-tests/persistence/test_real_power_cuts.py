@@ -174,3 +174,32 @@ class DirectOnExt4(PowerCuts):
 
 class DirectOnXfs(DirectOnExt4):
     FILE_SYSTEM = "xfs"
+
+
+@unittest.skipIf(quoris_is_oracle(), "Redis blocks on each fsync")
+class FrozenVolume(unittest.TestCase):
+    def test_a_write_after_a_pause_does_not_stop_reads(self):
+        images = tempfile.TemporaryDirectory(prefix="quoris-test-", dir="/dev/shm")
+        volume = machines.Volume(images=self.enterContext(images))
+        if reason := machines.why_not(volume):
+            self.skipTest(reason)
+        site = machines.Machines(1, volume)
+        self.addCleanup(site.remove)
+        node = site.nodes[0]
+        node.power_on()
+        site.wait(lambda: node.ask("SET", "old", "v" * 40_000), "a write", RECOVERY_S)
+        writer, reader = self.enterContext(node.client()), self.enterContext(node.client())
+
+        def writes_directly():
+            before = node.info("persistence")["log_direct_writes"]
+            writer.call("SET", "new", "v" * 500)
+            return node.info("persistence")["log_direct_writes"] != before
+
+        for _ in range(3):
+            site.wait(writes_directly, "a direct write", RECOVERY_S, 0)
+            time.sleep(0.05)
+            with node.frozen_volume():
+                writer.send("SET", "new", 1)
+                self.assertTrue(writer.silent())
+                self.assertEqual(reader.call("EXISTS", "old"), 1)
+            self.assertEqual(writer.read().raw, b"+OK\r\n")

@@ -6,6 +6,7 @@ flushing its journal, which loses the page cache, and the next start sees anothe
 kernel has sent to the device stays: a drive's volatile cache is not modelled.
 """
 
+import contextlib
 import fcntl
 import os
 import signal
@@ -21,6 +22,7 @@ from support.harness import wait_until
 FILE_SYSTEM = os.environ.get("POWER_CUT_FS", "ext4")  # or xfs
 IMAGE_BYTES = 1 << 30
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, struct.pack("I", 2)
+FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 BOOT = ["unshare", "--mount", "sh", "-ec", """
         mount -o loop "$1" "$2"
         mount --bind "$3" /proc/sys/kernel/random/boot_id
@@ -85,11 +87,25 @@ class Machine(Node):
                    "the volume is mounted", 60)
 
     def shut_volume_down(self):
+        with self._volume() as volume:
+            fcntl.ioctl(volume, FS_IOC_SHUTDOWN, NO_LOG_FLUSH)
+
+    @contextlib.contextmanager
+    def frozen_volume(self):
+        with self._volume() as volume:
+            fcntl.ioctl(volume, FIFREEZE, 0)
+            try:
+                yield
+            finally:
+                fcntl.ioctl(volume, FITHAW, 0)
+
+    @contextlib.contextmanager
+    def _volume(self):
         volume = os.open(self._mount_point(), os.O_RDONLY)
         try:
-            # The call would also shut down a file system that merely contains the directory.
+            # An ioctl would also affect a file system that merely contains the directory.
             assert os.fstat(volume).st_dev != os.stat(self.folder).st_dev
-            fcntl.ioctl(volume, FS_IOC_SHUTDOWN, NO_LOG_FLUSH)
+            yield volume
         finally:
             os.close(volume)
 

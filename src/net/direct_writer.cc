@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -12,6 +13,11 @@
 namespace quoris::net {
 
 namespace {
+
+// Despite RWF_NOWAIT, io_submit waits for a frozen file system, and on ext4 for a journal commit
+// that the disk holds up. Either may have begun during a pause, so a thread makes the next write.
+// Shorter: more writes pay for the hops. Longer: the loop blocks at lower rates of writes.
+constexpr uint64_t kIdleDiskNs = 5'000'000;
 
 Error direct_refusal(std::string_view why) {
   return Error{Errc::unsupported, "cannot write directly: " + std::string(why)};
@@ -30,7 +36,8 @@ Status DirectWriter::submit(Target target, uint64_t offset,
               .offset = offset,
               .buffer = gather(pieces),
               .may_block = false};
-  const int64_t started = aio_->submit({&request_, 1});
+  const bool was_idle = ended_ns_ != 0 && uv_hrtime() - ended_ns_ > kIdleDiskNs;
+  const int64_t started = was_idle ? -EAGAIN : aio_->submit({&request_, 1});
   if (started == -EAGAIN) {
     hand_to_thread();
   } else if (started < 0) {
@@ -62,7 +69,12 @@ std::span<char> DirectWriter::gather(std::span<const std::string_view> pieces) {
 void DirectWriter::on_aio_done(int64_t result) {
   loop_.set_busy_polling(false);
   if (result == -EAGAIN) return hand_to_thread();
-  std::exchange(done_, nullptr)(status_of(result));
+  finish(status_of(result));
+}
+
+void DirectWriter::finish(Status status) {
+  ended_ns_ = uv_hrtime();
+  std::exchange(done_, nullptr)(std::move(status));
 }
 
 void DirectWriter::hand_to_thread() {
@@ -75,8 +87,7 @@ void DirectWriter::hand_to_thread() {
     });
     return status_of(written < 0 ? -errno : written);
   };
-  threads_.submit({.write = write},
-                  [this](Status status) { std::exchange(done_, nullptr)(std::move(status)); });
+  threads_.submit({.write = write}, [this](Status status) { finish(std::move(status)); });
 }
 
 // EINVAL means that the device needs larger blocks.

@@ -2,7 +2,7 @@
 //
 // The loop busy-polls while Linux AIO has the write. A write for which the reactor would block goes
 // to a thread of the log instead: XFS has to update the file's timestamps once per tick, and
-// cached pages have to be dropped.
+// cached pages have to be dropped. So does the first write after a pause.
 //
 // Invariants: `done` is never called inside submit(). The destructor drops its result.
 // Limits: one write at a time. Its buffer keeps the size of the largest write.
@@ -46,6 +46,7 @@ class DirectWriter {
   [[nodiscard]] std::span<char> gather(std::span<const std::string_view> pieces);
   [[nodiscard]] Status open_aio();
   void on_aio_done(int64_t result);
+  void finish(Status status);
   void hand_to_thread();
   [[nodiscard]] Status status_of(int64_t result) const;
 
@@ -55,6 +56,7 @@ class DirectWriter {
   Aio::Request request_;
   std::string_view path_;
   std::function<void(Status)> done_;  // null: no write is in flight
+  uint64_t ended_ns_ = 0;             // of the last write, or 0
   // Opened for the first write, since a context delays the exit of a process by some milliseconds.
   std::unique_ptr<Aio> aio_;
 };
