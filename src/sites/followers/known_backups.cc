@@ -98,9 +98,15 @@ void KnownBackups::revise(BackupRecord& record) const {
   std::vector<BackupRecord::Entry>& entries = record.backups;
   for (const auto& [name, report] : reports_) {
     if (!status_of({.name = name}).is_following) continue;
-    // A backup that has gained a remote was known by its directory.
+    // A backup that has gained a remote, or was of 0.7.0, was known by its directory. But another
+    // machine may have a directory of that name too.
+    const auto former = reports_.find(report.follower.name);
+    const bool may_be_renamed =
+        !std::ranges::contains(entries, name, &BackupRecord::Entry::name) ||
+        (former != reports_.end() && (former->second.follower.remote_lag_s ||
+                                      former->second.follower.host == report.follower.host));
     std::erase_if(entries, [&](const BackupRecord::Entry& entry) {
-      return entry.name == report.follower.name && !status_of(entry).is_following;
+      return may_be_renamed && entry.name == report.follower.name && !status_of(entry).is_following;
     });
     const auto entry = std::ranges::find(entries, name, &BackupRecord::Entry::name);
     if (entry != entries.end()) {
