@@ -49,6 +49,13 @@ class Remote(RemoteTest):
         self.await_status(self.target, f'backup "{REMOTE}": restorable to ')
         self.assertNotIn("--", self.said(), "it asks for no flag")
 
+    def test_a_partial_restore_after_a_whole_one_continues_nothing(self):
+        self.unpack_sample(2)
+        self.quoris("restore", *self.remote, "--users", "--settings", *self.to)
+        self.assertIn("restored_from", str(call(self.target, "INFO", "replication")))
+        self.quoris("restore", *self.remote, "--match", "order:*", "--replace", *self.to)
+        self.assertNotIn("restored_from", str(call(self.target, "INFO", "replication")))
+
     def test_a_remote_that_is_plain_or_looks_empty_is_refused(self):
         self.unpack_sample()
         command = ("backup", "--follow", "--from", url(self.target), self.backup, "--remote")

@@ -74,6 +74,16 @@ bool will_be_continuation(const Manifest& manifest, Site& target, const restore:
   return asked && is_empty_quoris;
 }
 
+// From now on the target no longer stands for the state of an earlier restore.
+void forget_restored_state(Site& target) {
+  static_cast<void>(target.for_each_master([](Client& server) {
+    const Result<resp::Value> info = server.call({"INFO", "replication"});
+    if (info && !info_field(*info, "restored_from").empty())
+      static_cast<void>(server.call({"REPLCONF", "restored-from", ""}));
+    return ok();
+  }));
+}
+
 }  // namespace
 
 std::optional<std::string> find_archive(const std::string& path,
@@ -136,6 +146,7 @@ Status restore_contents(const Manifest& manifest, const KeySource& keys, const C
   Filler filler(edge, options.filler, print);
   if (Status ready = filler.check_target(); !ready) return ready;
   const bool continues = will_be_continuation(manifest, filler.site(), options);
+  if (!options.filler.is_dry_run) forget_restored_state(filler.site());
   if (Status loaded = load_contents(manifest, keys, filler, print); !loaded) return loaded;
   Client server(edge, options.filler.target.client, [] {});
   if (const Status done = restore_metadata(manifest, server, options, print); !done) {
