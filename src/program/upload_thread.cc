@@ -49,6 +49,11 @@ UploadThread::UploadThread(Disk& disk, const tools::BackupOptions& options)
                [this] {
                  const std::lock_guard lock(mutex_);
                  return is_finishing_;
+               },
+           .source_heard_ns =
+               [this] {
+                 const std::lock_guard lock(mutex_);
+                 return source_heard_ns_;
                }} {}
 
 UploadThread::~UploadThread() {
@@ -74,6 +79,7 @@ void UploadThread::wake() {
 void UploadThread::note_restore(const std::string& state) {
   const std::lock_guard lock(mutex_);
   restored_from_ = state;
+  source_heard_ns_ = clock_.monotonic_ns();
 }
 
 Status UploadThread::finish(std::chrono::seconds limit) {

@@ -38,6 +38,7 @@ class UploadThread final : public tools::Uploads {
   tools::remote::UploadEnvironment env_;
   std::mutex mutex_;  // guards the fields up to `changed_`
   std::string restored_from_;
+  uint64_t source_heard_ns_ = 0;
   Status completion_ = Error{Errc::io, "the store has not answered in time"};
   bool is_finishing_ = false;
   bool has_finished_ = false;

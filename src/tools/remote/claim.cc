@@ -76,6 +76,7 @@ Result<Listing> Claim::renew(Index& own) {
     others_ = std::move(indexes->readable);
     std::erase_if(others_, [this](const Index& it) { return it.writer == writer_; });
     other_indexes_ = std::move(names);
+    others_read_ns_ = env_.clock.monotonic_ns();
   }
   if (const Status alone = check_others(); !alone) return alone.error();
   return files;
@@ -187,7 +188,8 @@ Status Claim::publish(Index& own) {
   // An unchanged state is not newer than what others have written since.
   if (published_.writer.empty() || own.state_name() != published_.state_name()) {
     own.state_number = own.number;
-    own.seen = other_indexes_;
+    // Nor is the rest of a directory whose source has not answered since.
+    if (env_.source_heard_ns() >= others_read_ns_) own.seen = other_indexes_;
   }
   own.is_layout_1 = false;
   Status done = save();

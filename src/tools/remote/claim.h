@@ -31,6 +31,8 @@ struct UploadEnvironment {
   std::function<std::string()> restored_from = [] { return std::string(); };
   // The process is about to end, so only the newest state matters.
   std::function<bool()> is_finishing = [] { return false; };
+  // The monotonic time of the source's last answer.
+  std::function<uint64_t()> source_heard_ns = [] { return UINT64_MAX; };
 };
 
 class Claim {
@@ -91,6 +93,7 @@ class Claim {
   Index previous_;
   std::optional<uint64_t> published_ns_;
   std::vector<std::string> other_indexes_;  // the newest of each writer
+  uint64_t others_read_ns_ = 0;
   std::vector<Index> others_;
   std::map<std::string, Sighting> sightings_;  // by writer
 };
