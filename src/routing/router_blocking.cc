@@ -55,9 +55,12 @@ void Router::run_lost_pop(SessionId id, const member::Command& pop, bool was_und
   std::vector<std::string_view> words;
   RemoteRequestReader(pop.content).words(words);
   const BlockingPlan::Parts parts{runtime_, connections_, exec_, driver_, waits_};
-  auto plan = std::make_unique<BlockingPlan>(
-      parts, *session, pop.partition, *runtime_.commands().find_original_request(words), words);
+  const command::Command& command = *runtime_.commands().find_original_request(words);
+  auto plan = std::make_unique<BlockingPlan>(parts, *session, pop.partition, command, words);
   plan->reply_to(on_reply);
+  // The session is read again while its last command is a pop, which shows a hang-up in time.
+  session->last_command = &command;
+  connections_.replies().mark(*session);
   driver_.run_apart(*session, std::move(plan), {.read = pop.read, .write = pop.write}, on_reply);
 }
 

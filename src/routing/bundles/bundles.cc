@@ -53,6 +53,7 @@ struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent>
   size_t cost = 0;            // in the window of open requests
   uint32_t ended_commands = 0;
   member::Ticket fence = {};  // if it has blocking pops
+  int64_t sent_ms = 0;        // likewise; in cluster time
 };
 
 Bundles::Bundles(const Parts& parts) : parts_(parts), replies_(parts.connections.replies()) {}
@@ -169,7 +170,8 @@ void Bundles::on_close() {
   parts_.driver.begin_writes(session, journal_.writes());
   member::Requests& requests = parts_.shared.replication().requests();
   const bool is_single = bundle->size() == 1 && !has_pops_;
-  const int64_t deadline_ms = has_pops_ ? parts_.runtime.read_time_us() / 1000 + kPopDelayMaxMs : 0;
+  if (has_pops_) bundle->sent_ms = parts_.runtime.read_time_us() / 1000;
+  const int64_t deadline_ms = has_pops_ ? bundle->sent_ms + kPopDelayMaxMs : 0;
   member::Command command = is_single ? journal_.command_at(0) : journal_.bundle(deadline_ms);
   if (is_sharded()) command.order.slot = key_slot_;
   if (is_single) {
@@ -256,6 +258,10 @@ void Bundles::run_pop_apart(const SentPtr& bundle, size_t index) {
   QUORIS_REACHED("server: a bundled pop runs by itself");
   QUORIS_ASSERT(bundle->journal.entries()[index].may_block);
   const SessionId id = bundle->first_slot.session;
+  // A session that waits for the bundle is not read, so it may have hung up at any time since.
+  Session* const session = parts_.connections.clients().find(id);
+  if (session != nullptr && session->left_at_ms == 0 && session->stream().has_hung_up())
+    session->left_at_ms = bundle->sent_ms;
   parts_.driver.end_request(id, 1, member::Outcome::done);
   parts_.shared.router().run_lost_pop(
       id, bundle->journal.command_at(index), false,

@@ -266,6 +266,22 @@ TEST_CASE("bundles: a delayed pop takes no job for a client that has gone", "[si
   });
 }
 
+TEST_CASE("bundles: a returned pop notices a hang-up behind a waiting command", "[sim][stories]") {
+  Fixture f;
+  Connection& worker = f.cluster.connect(kReplica1);
+  Connection& producer = f.cluster.connect(kPrimary);
+  producer.expect("RPUSH q old", "1");
+  f.cluster.run();
+  const Hold& request = f.cluster.hold<data::Request>(kReplica1, {kPrimary});
+  worker.send_pipeline({"BLPOP q 0", "INCR x", "PING"});
+  worker.hang_up();
+  producer.expect("LPOP q", "old");
+  f.cluster.run(100);
+  producer.expect("RPUSH q new", "1");
+  f.cluster.release(request);
+  CHECK(producer.ask("LLEN q") == "1");
+}
+
 // --- after the split ----------------------------------------------------------------------------
 
 TEST_CASE("bundles: consecutive commands of one slot share a request", "[sim][stories]") {
