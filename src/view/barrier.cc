@@ -165,7 +165,8 @@ std::function<void(const ChangeDone&)> await_members(ContextOf<NodeView> context
 
 std::function<void(const ChangeDone&)> await_revocation(ContextOf<NodeView> context) {
   NodeView& node = context.node();
-  if (!may_await_members(context)) return {};
+  // A node that is loading can't ask the others yet, so it reports them as unconfirmed.
+  if (!node.runtime.cluster()->map().shares_data() || !may_delay_reply(context)) return {};
   return [&node](const ChangeDone& done) {
     const auto end = [done](const std::string& problem) {
       done(problem.empty() ? "" : "ERR the change is committed, but " + problem);

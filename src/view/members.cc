@@ -48,9 +48,13 @@ bool may_query_members(ContextOf<NodeView> context) {
   return false;
 }
 
+bool may_delay_reply(ContextOf<NodeView> context) {
+  return context.may_block() && !context.session().policy.ignores_replies &&
+         !context.node().exec.scripts().is_running();
+}
+
 bool may_await_members(ContextOf<NodeView> context) {
-  return context.node().shared_data != nullptr && context.may_block() &&
-         !context.session().policy.ignores_replies && !context.node().exec.scripts().is_running();
+  return context.node().shared_data != nullptr && may_delay_reply(context);
 }
 
 LaterReply::LaterReply(ContextOf<NodeView> context)

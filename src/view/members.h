@@ -30,7 +30,9 @@ struct NodeView;
 // REQUIRES: this node is in a cluster.
 [[nodiscard]] bool may_query_members(ContextOf<NodeView> context);
 
-// Returns true if the node serves replicated data, and the reply may wait for other nodes.
+// Returns true if the reply may wait for other nodes.
+[[nodiscard]] bool may_delay_reply(ContextOf<NodeView> context);
+// The same, and the node serves replicated data.
 [[nodiscard]] bool may_await_members(ContextOf<NodeView> context);
 
 // The reply of a command that waits for other nodes. It keeps its place among the other replies.

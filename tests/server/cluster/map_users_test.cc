@@ -70,6 +70,20 @@ TEST_CASE("users of a cluster: a revocation waits for a member that is loading",
         members.world.node(0).member().map().version);
 }
 
+TEST_CASE("users of a cluster: a loading member acknowledges no unconfirmed revocation",
+          "[server][rights]") {
+  ThreeMembers members;
+  REQUIRE(members.ask(0, {"ACL", "SETUSER", "bob", "on", ">secret"}) == "+OK\r\n");
+  members.kill(2);
+  members.machine(2).never_loads = true;
+  REQUIRE_FALSE(members.begin_life(2));
+  members.world.node(2).member().set_loading(true);
+  members.run(6'000);
+  InlineClient client(members, 2);
+  CHECK(client.ask("ACL DELUSER bob", 11'000).starts_with("-ERR the change is committed"));
+  CHECK(members.machine(0).node().modules().exec.rights().find("bob") == nullptr);
+}
+
 TEST_CASE("users of a cluster: concurrent deletions are all stored", "[server][rights]") {
   ThreeMembers members;
   std::deque<InlineClient> clients;
