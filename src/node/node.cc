@@ -367,6 +367,27 @@ void report_fsyncs(Runtime& runtime, const persistence::AppendLog* log) {
 
 }  // namespace
 
+void Node::on_second(uint64_t now_ns) {
+  NodeStats& stats = runtime_.stats();
+  const auto now_s = static_cast<int64_t>(now_ns / kNsPerSecond);
+  if (stats.recent_latency.is_due(now_s)) {
+    stats.recent_latency.note(client_latency(modules_), now_s);
+  }
+  if (runtime_.gate().allows(GateAction::maintain)) {
+    storage_.defragmentation().begin_if_due(runtime_.host().allocator_stats());
+  }
+  function_journal_->update();
+  storage_.journal().on_second();
+  storage_.indexing().on_second(now_ns);
+  exec_.search().waits().on_second();
+  storage_.durability().tick();
+  kept_files_->tick(modules_);
+  exec_.rights().rates().prune(now_ns);
+  if (stored_users_) stored_users_->tick();
+  exec_.absent_watches().age();
+  if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
+}
+
 void Node::tick() {
   NodeStats& stats = runtime_.stats();
   runtime_.refresh_time();
@@ -396,23 +417,7 @@ void Node::tick() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (now_ns >= next_second_ns_) {
     next_second_ns_ = now_ns + tick_delay_us(runtime_.env(), kUsPerSecond) * kNsPerUs;
-    const auto now_s = static_cast<int64_t>(now_ns / kNsPerSecond);
-    if (stats.recent_latency.is_due(now_s)) {
-      stats.recent_latency.note(client_latency(modules_), now_s);
-    }
-    if (runtime_.gate().allows(GateAction::maintain)) {
-      storage_.defragmentation().begin_if_due(runtime_.host().allocator_stats());
-    }
-    function_journal_->update();
-    storage_.journal().on_second();
-    storage_.indexing().on_second(now_ns);
-    exec_.search().waits().on_second();
-    storage_.durability().tick();
-    kept_files_->tick(modules_);
-    exec_.rights().rates().prune(now_ns);
-    if (stored_users_) stored_users_->tick();
-    exec_.absent_watches().age();
-    if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
+    on_second(now_ns);
   }
   runtime_.edge().run_unmetered([this, now_ns] { recorder_->tick(now_ns); });
   if (runtime_.gate().allows(GateAction::retry_claims)) {

@@ -153,6 +153,7 @@ class Node final : public TurnHandler,
   // Everything that the loop does ends with it: turns and timers alike.
   void note_turn();
   void tick();  // `hz` times a second: rates, timeouts, memory peak
+  void on_second(uint64_t now_ns);
   void expire_slice(const TimeShare& share);
 
   Runtime runtime_;

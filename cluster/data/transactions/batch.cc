@@ -69,7 +69,7 @@ Batch::Batch(Context& context, StepSender& sender, ValueCache& cache, PinKeeper&
       began_us_(context.busy().working_us()),
       busy_before_us_(context.busy().busy_us()) {
   if (is_delegated) {
-    delegation_.emplace();
+    delegation_ = std::make_unique<Delegation>();
   } else {
     take_in(0);
   }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -157,7 +158,7 @@ class Batch {
   Level level_;
   LockSet locks_;
   ValueFetcher fetcher_;
-  std::optional<Delegation> delegation_;
+  std::unique_ptr<Delegation> delegation_;  // null: the sequencer runs the requests
   Phase phase_ = Phase::locking;
   size_t awaited_ = 0;
   unsigned runs_ = 0;

@@ -177,8 +177,8 @@ LeadingReads find_leading_reads(const PipelineWindow& window, const RouteProbe& 
   };
   size_t keys = 0;
   size_t bytes = 0;
-  for (; reads.count < window.size(); ++reads.count) {
-    const Facts read = window[reads.count];
+  for (size_t i = 0; i < window.size(); ++i, ++reads.count) {
+    const Facts read = window[i];
     if (!read.allows.read_run || !read.command->arity_fits(read.arguments.size()) ||
         !probe.is_allowed(read)) {
       break;

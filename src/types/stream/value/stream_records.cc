@@ -210,9 +210,9 @@ class StreamRecordsReader {
 
   [[nodiscard, gnu::flatten]] bool number(uint64_t& value) {
     // Most are kinds and small differences, which have only a head and a tail.
-    if (rest_.size() >= 2 && packed::layout::head_at(rest_.data()) >= packed::layout::kSmall &&
-        packed::layout::is_tail_of(1, rest_.data() + 1)) [[likely]] {
-      value = packed::layout::head_at(rest_.data()) - packed::layout::kSmall;
+    if (rest_.size() >= 2 && packed::layout::head_at(&rest_.front()) >= packed::layout::kSmall &&
+        packed::layout::is_tail_of(1, &rest_[1])) [[likely]] {
+      value = packed::layout::head_at(&rest_.front()) - packed::layout::kSmall;
       rest_.remove_prefix(2);
       return true;
     }
