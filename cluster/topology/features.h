@@ -26,6 +26,7 @@ enum class Feature : uint8_t {
   stored_adopted_users,
   // Gates for rolling upgrades.
   slow_disk_reports,  // the message SlowDisk
+  series,             // the value types of store::DataFormat::series
 };
 
 // The version of project() in CMakeLists.txt.

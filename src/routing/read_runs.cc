@@ -42,7 +42,8 @@ bool is_answered(const Response& response) { return response.outcome == member::
 
 bool may_join_read_run(const command::Command& command) {
   return command.has(command::readonly) && !command.may_change_data() &&
-         !command.has(command::blocking) && command.spec->handler != nullptr &&
+         !command.has(command::blocking | command::uses_links) &&
+         command.spec->handler != nullptr &&
          command.spec->routing != command::Routing::node_local && command.first_key == 1 &&
          (has_one_key(command) || is_split_by_key(command)) && !needs_rules(command);
 }

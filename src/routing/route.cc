@@ -12,7 +12,8 @@ namespace {
 // Returns true if strict order lets the command run in parts, while its connection waits.
 bool has_parts_in_strict_order(const command::Command& command, const ConnectionPolicy& policy,
                                KeySpread spread) {
-  // DBSIZE is polled by monitoring, so it must not lock all partitions.
+  // Monitoring polls DBSIZE and TS.MRANGE, so they must not lock all partitions.
+  if (command.spec->gather != nullptr) return true;
   if (command.spec->split == command::Split::all_partitions)
     return command.has(command::fast) && command.has(command::readonly);
   if (command.spec->split != command::Split::by_key || spread != KeySpread::several_slots)

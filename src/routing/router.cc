@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
+#include "command/links.h"
 #include "command/scan_options.h"
 #include "routing/client_address.h"
 #include "routing/command_order.h"
@@ -47,6 +48,12 @@ constexpr size_t kKeyOverheadMax = 256;
 bool only_replies(const command::Command& command) {
   return !command.may_change_data() && !command.has(command::blocking) &&
          command.spec->group != command::CommandGroup::scripting;
+}
+
+bool runs_like_script(const command::Command& command, Router::Arguments arguments,
+                      uint32_t partitions) {
+  return command.spec->group == command::CommandGroup::scripting ||
+         (partitions > 1 && command::follows_links(*command.spec, arguments));
 }
 
 // Returns true for FLUSHALL and the like.
@@ -468,7 +475,7 @@ bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) 
 member::OrderedWork Router::request_work(const Session& session, PartitionIndex partition,
                                          const command::Command& command, Arguments arguments,
                                          PlannedKey key) const {
-  const bool is_script = command.spec->group == command::CommandGroup::scripting;
+  const bool is_script = runs_like_script(command, arguments, partitions());
   member::OrderedWork work{
       .kind = is_script ? Work::script : Work::request,
       .partition = partition,
@@ -489,6 +496,7 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
                      Arguments arguments) {
   ScatterOptions options{.follows_reads = command.has(command::readonly) &&
                                           !driver_.may_start(session, Work::command)};
+  options.has_sequencer = has_transactions(session);
   if (route == Route::snapshot) options.isolation = ReadIsolation::snapshot;
   if (allows_replicas(session, command)) {
     options.filter = [this, db = session.db](std::string_view name) {
@@ -559,6 +567,8 @@ bool Router::is_sequenced_for_link(const Session& session, const command::Comman
   if (!has_transactions(session) || needs_rules(command) || command.has(command::blocking)) {
     return false;
   }
+  // The link can't be redirected, so a command that may need another partition goes there at once.
+  if (command::follows_links(*command.spec, arguments)) return true;
   LinkHooks& link = *session.link;
   if (command.spec->split != command::Split::by_key) {
     return has_one_key(command) && link.joins_transactions();
@@ -595,6 +605,7 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   }
   const member::Requests& requests = replication_.requests();
   placement.has_replica = command.has(command::readonly) &&
+                          !command::follows_links(*command.spec, arguments) &&
                           requests.read_role(placement.partition) != member::ReadRole::none;
   placement.is_primary = requests.is_primary(placement.partition);
   placement.is_cut_off = replication_.is_cut_off();
@@ -725,7 +736,7 @@ Request Router::request_of(const Session& session, const member::OrderedWork& wo
       session.consistency, work.partition, !command.may_change_data(),
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
   exec_.scripts().attach(command, arguments, request.command.attachments);
-  request.command.runs_script = command.spec->group == command::CommandGroup::scripting;
+  request.command.runs_script = runs_like_script(command, arguments, partitions());
   request.command.order = work.order;
   if (work.partition != sequencer())
     request.allow_redirect(redirectable_script(session, command, arguments));

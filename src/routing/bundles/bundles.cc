@@ -106,6 +106,7 @@ bool Bundles::is_suitable(const Session& session, PartitionIndex partition) cons
 }
 
 bool Bundles::is_suitable(const command::Command& command) const {
+  if (command.has(command::uses_links) && is_sharded()) return false;
   if (command.may_change_data()) return command.has(command::bundle_write);
   // Even an MGET of one key is a split read.
   if (command.spec->split != command::Split::none && is_sharded()) return false;

@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "command/links.h"
 #include "routing/merging.h"
 #include "server/connection/session.h"
 #include "server/exec/rights/rights.h"
@@ -54,7 +55,8 @@ bool may_be_segment_entry(const command::Command& command) {
 
 bool add_declared_keys(const command::Command& command, std::span<const std::string_view> arguments,
                        std::vector<std::string_view>& keys) {
-  if (!may_be_segment_entry(command)) return false;
+  if (!may_be_segment_entry(command) || command::follows_links(*command.spec, arguments))
+    return false;
   const auto found = command::find_keys(command, arguments);
   if (!found || found->empty()) return false;
   for (const command::FoundKey& key : *found) keys.push_back(arguments[key.position]);

@@ -24,6 +24,7 @@
 #include "routing/unconfirmed_writes.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
+#include "server/exec/rights/rights.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -78,14 +79,21 @@ bool calls_script(const command::Command& command) {
          command.spec->handler != nullptr;
 }
 
+// A segment can't hold a command that may be redirected to the sequencer.
+bool is_entry_here(const Runtime& runtime, const command::Command& command) {
+  return may_be_segment_entry(command) &&
+         (!command.has(command::uses_links) || runtime.partitions() == 1);
+}
+
 // For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
 // With several, a script's retry could be redirected to the sequencer.
 bool may_be_single_entry(Runtime& runtime, const Session& session,
                          const command::Command& command) {
   if (calls_script(command))
     return runtime.partitions() == 1 && !Scripts::is_debugged(session, command);
-  return may_be_segment_entry(command) ||
-         (command.has(command::readonly) && command.spec->split != command::Split::none);
+  return is_entry_here(runtime, command) ||
+         (command.has(command::readonly) && command.spec->split != command::Split::none &&
+          !needs_rules(command));
 }
 
 // A script waits for more than other work of its rank, so it has its own admission.
@@ -95,9 +103,9 @@ size_t admission_index(const member::OrderedWork& work) {
   return 2 * size_t{raw(work.order.rank)} + (has_own ? 1 : 0);
 }
 
-bool has_only_segment_entries(const Transaction& transaction) {
-  return std::ranges::all_of(transaction.queue, [](const QueuedCommand& queued) {
-    return may_be_segment_entry(*queued.command);
+bool has_only_segment_entries(const Runtime& runtime, const Transaction& transaction) {
+  return std::ranges::all_of(transaction.queue, [&runtime](const QueuedCommand& queued) {
+    return is_entry_here(runtime, *queued.command);
   });
 }
 
@@ -109,7 +117,8 @@ bool may_follow_segment(Runtime& runtime, Session& session, const command::Comma
     const std::string_view name = command.spec->name;
     return command.has(command::watches) || name == "MULTI" || name == "UNWATCH";
   }
-  return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
+  return command.has(command::runs_queue) &&
+         has_only_segment_entries(runtime, *session.transaction());
 }
 
 // An EXEC that fails shows the change of a watched key. Returns false as add_declared_keys() does.
@@ -219,7 +228,7 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
 bool InPlaceRunner::may_run_queue(Session& session) const {
   const Transaction& transaction = *session.transaction();
   Runtime& runtime = parts_.runtime;
-  if (!may_have_segments(session) || !has_only_segment_entries(transaction) ||
+  if (!may_have_segments(session) || !has_only_segment_entries(runtime, transaction) ||
       transaction.bytes > kLargeItemBytes || !runtime.gate().allows(GateAction::exec_in_place) ||
       !runtime.cluster()->map().is_founded()) {
     return false;
@@ -437,7 +446,7 @@ void InPlaceRunner::await_only_keys(const Call& call, PartitionIndex partition,
                                     member::RunResult& result) {
   member::Requests& requests = parts_.replication.requests();
   const command::Command& command = call.command;
-  if (has_one_key(command) && may_be_segment_entry(command)) {
+  if (has_one_key(command) && may_be_segment_entry(command) && !command.has(command::uses_links)) {
     const Arguments key = call.arguments.subspan(static_cast<size_t>(command.first_key), 1);
     result.awaited = requests.awaited_by(partition, key);
     return;

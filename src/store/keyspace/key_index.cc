@@ -9,6 +9,7 @@
 #include "store/collections/hash/hash_value.h"
 #include "store/keyspace/allocation.h"
 #include "store/keyspace/due_time.h"
+#include "store/keyspace/tag_index.h"
 #include "store/record_value.h"
 
 namespace quoris::store {
@@ -21,6 +22,11 @@ uint64_t hash_of_entry(const void* item, uint64_t seed) {
 
 uint32_t due_of_entry(const void* item) {
   return KeyIndex::due_of(*static_cast<const Entry*>(item));
+}
+
+std::span<const uint64_t> tags_of(const Entry& entry) {
+  if (!is_record_type(entry.type()) || !entry.is_large()) return {};
+  return record_value(entry).tags();
 }
 
 // Header, expiry and a short key.
@@ -144,6 +150,7 @@ KeyIndex& KeyIndex::operator=(KeyIndex&& other) noexcept {
   table_ = std::move(other.table_);
   secret_ = other.secret_;
   split_ = std::move(other.split_);
+  tags_ = std::move(other.tags_);
   entry_memory_.set(other.entry_memory_.take());
   large_memory_.set(other.large_memory_.take());
   expiring_ = std::exchange(other.expiring_, 0);
@@ -182,7 +189,25 @@ void KeyIndex::count_memory_in(const Tally::Sum& sum) {
   table_.count_memory_in(sum);
 }
 
+void KeyIndex::add_tags(const Entry& entry) {
+  const std::span<const uint64_t> tags = tags_of(entry);
+  if (tags.empty()) return;
+  change(entry, [&](KeyIndex& index) {
+    if (index.tags_ == nullptr) index.tags_ = std::make_unique<TagIndex>();
+    index.tags_->add(tags, hash_bytes(entry.key(), secret_));
+  });
+}
+
+void KeyIndex::remove_tags(const Entry& entry) {
+  const std::span<const uint64_t> tags = tags_of(entry);
+  if (tags.empty()) return;
+  const uint64_t hash = hash_bytes(entry.key(), secret_);
+  change(entry, [&](KeyIndex& index) { index.tags_->remove(tags, hash); });
+}
+
 void KeyIndex::account_new(const Entry& entry) {
+  if (is_record_type(entry.type())) [[unlikely]]
+    add_tags(entry);
   change(entry, [&entry](KeyIndex& index) {
     index.digest_ += mix_bits(raw(entry.version()));
     index.entry_memory_ += entry.own_memory();
@@ -194,6 +219,8 @@ void KeyIndex::account_new(const Entry& entry) {
 }
 
 void KeyIndex::account_gone(const Entry& entry) {
+  if (is_record_type(entry.type())) [[unlikely]]
+    remove_tags(entry);
   change(entry, [&entry](KeyIndex& index) {
     index.digest_ -= mix_bits(raw(entry.version()));
     index.entry_memory_ -= entry.own_memory();

@@ -22,6 +22,8 @@
 
 namespace quoris::store {
 
+class TagIndex;
+
 class KeyIndex {
  public:
   explicit KeyIndex(HashSecret secret);
@@ -83,6 +85,13 @@ class KeyIndex {
   void account_new(const Entry& entry);
   void account_gone(const Entry& entry);
 
+  // Both are part of the two above. A change of a value's tags lies between them.
+  void remove_tags(const Entry& entry);
+  void add_tags(const Entry& entry);
+
+  // Null until a value has had tags.
+  [[nodiscard]] const TagIndex* tags() const { return tags_.get(); }
+
   // The entry is about to get this version.
   void account_version(const Entry& entry, Version version) {
     const uint64_t difference = mix_bits(raw(version)) - mix_bits(raw(entry.version()));
@@ -127,6 +136,7 @@ class KeyIndex {
   Dictionary table_;
   HashSecret secret_;
   std::unique_ptr<Preparation> split_;
+  std::unique_ptr<TagIndex> tags_;
   Tally entry_memory_;
   Tally large_memory_;
   size_t expiring_ = 0;

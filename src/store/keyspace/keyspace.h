@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -148,6 +149,11 @@ class Keyspace {
     index_.account_large_bytes(entry, value.memory() - memory_before);
   }
 
+  // The caller changes the tags of the entry's value between these two calls.
+  void remove_tags(const Entry& entry) { index_.remove_tags(entry); }
+
+  void add_tags(const Entry& entry) { index_.add_tags(entry); }
+
   // Changes the expiry (kNoExpiry takes it away) and the version. May move the entry.
   Entry& set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_ms, Version version);
 
@@ -228,6 +234,10 @@ class Keyspace {
   // Visits all entries in the order of the walk; `visit` must not change the keyspace; it returns
   // false to stop.
   void for_each(const std::function<bool(Entry&)>& visit);
+
+  // Appends the names of all keys that match a TagQuery (tag_index.h), and maybe of others.
+  void find_tagged(const std::vector<std::vector<uint64_t>>& query,
+                   std::vector<std::string>& names) const;
 
   // A random entry, nearly uniform; null if empty.
   [[nodiscard]] Entry* random(Rng& rng);
