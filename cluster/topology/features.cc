@@ -16,6 +16,7 @@ constexpr auto kGates = std::to_array<FeatureGate>({
     {.feature = Feature::stored_key_groups, .since = "0.6.0", .reads_stored_data = true},
     {.feature = Feature::stored_adopted_users, .since = "0.7.0", .reads_stored_data = true},
     {.feature = Feature::slow_disk_reports, .since = "0.8.0"},
+    {.feature = Feature::cold_values, .since = "0.8.0"},
 });
 
 constexpr bool is_obsolete(const FeatureGate& gate) { return gate.is_obsolete_in(kThisRelease); }

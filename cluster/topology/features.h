@@ -26,6 +26,7 @@ enum class Feature : uint8_t {
   stored_adopted_users,
   // Gates for rolling upgrades.
   slow_disk_reports,  // the message SlowDisk
+  cold_values,        // a node may hold more data than its memory, and reports only its floor
 };
 
 // The version of project() in CMakeLists.txt.

@@ -15,6 +15,7 @@
 #include <unordered_set>
 
 #include "base/disk.h"
+#include "net/direct_reader.h"
 #include "net/event_loop.h"
 #include "net/log_threads.h"
 #include "net/paced_removal.h"
@@ -54,6 +55,8 @@ class UvDisk final : public Disk {
 
   void submit(std::function<Status()> job, std::function<void(Status)> done) override;
   void submit_log(LogJob job, std::function<void(Status)> done) override;
+  void start_reads(std::span<const std::shared_ptr<FileRead>> reads) override;
+  void await_read(FileRead& read) override { direct_reader_.await(read); }
 
  private:
   struct Work;
@@ -68,6 +71,7 @@ class UvDisk final : public Disk {
   std::unordered_set<Work*> pending_;
   PacedRemoval removal_;
   LogThreads log_threads_{loop_};
+  DirectReader direct_reader_{loop_};
 };
 
 }  // namespace quoris::net

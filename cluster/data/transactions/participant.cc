@@ -34,7 +34,7 @@ bool needs_locks(const StepAction& action) {
 void restore_base_version(store::Store& store, store::Mutation& mutation) {
   if (mutation.kind != store::MutationKind::remove) return;
   store::Keyspace& keyspace = store.db(mutation.db);
-  const store::Entry* const entry = keyspace.find(keyspace.hashed(mutation.key));
+  const store::Key* const entry = keyspace.find(keyspace.hashed(mutation.key));
   if (entry != nullptr) mutation.base_version = entry->version();
 }
 
