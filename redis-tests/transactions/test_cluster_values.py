@@ -215,7 +215,8 @@ class PlainCommands(FiveNodes):
         self.fill_memory()
         replies = self.client.pipeline([around, ("GET", text), around])
         self.assertEqual(len(replies[1].value), 2 * MIB)
-        self.assertEqual(self.counter("requests") - before, 6)
+        # The two heavy commands have run alone, as ordinary requests.
+        self.assertEqual(self.counter("requests") - before, 4)
 
 
 class HangUp(FiveNodes):

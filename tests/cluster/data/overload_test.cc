@@ -29,7 +29,7 @@ void add_transactions(TransactionQueue& queue, const std::vector<uint64_t>& ids)
 // Takes a batch, of which `count` requests commit. Returns their ids.
 std::vector<uint64_t> commit_transactions(TransactionQueue& queue, int count) {
   Transactions batch;
-  queue.fill(batch, [](Transaction&) { return TransactionQueue::Choice::run; });
+  queue.fill(batch, SIZE_MAX, [](Transaction&) { return TransactionQueue::Choice::run; });
   Transactions rest;
   rest.splice(rest.end(), batch, std::next(batch.begin(), count), batch.end());
   queue.put_back(rest);
@@ -94,7 +94,7 @@ TEST_CASE("overload: batches grow while their requests are quick and small", "[d
       queue.add(std::move(one));
     }
     Transactions batch;
-    queue.fill(batch, [](Transaction&) { return TransactionQueue::Choice::run; });
+    queue.fill(batch, SIZE_MAX, [](Transaction&) { return TransactionQueue::Choice::run; });
     const size_t size = batch.size();
     batch.resize(std::min(size, committed_max));
     queue.note_served(batch);
