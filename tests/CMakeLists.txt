@@ -69,6 +69,8 @@ quoris_test(data DIR cluster/data LIBS quoris_data quoris_sim_env)
 quoris_test(membership DIR cluster/membership LIBS quoris_membership quoris_sim_env)
 quoris_test(server LIBS quoris_node quoris_sim_env)
 target_sources(server_tests PRIVATE cluster/control/control_world.cc)
+target_compile_definitions(
+  server_tests PRIVATE QUORIS_PIPELINES="${CMAKE_CURRENT_SOURCE_DIR}/server/cluster/pipelines.txt")
 quoris_test(http LIBS quoris_http quoris_node quoris_sim_env)
 quoris_test(tools LIBS quoris_tools quoris_sim_env)
 quoris_test(sim LIBS quoris_sim quoris_sim_env)

@@ -24,6 +24,9 @@ namespace {
 // With more keys, a retry checks the ACL only for the keys that it names, and XREAD polls several
 // streams with one request.
 constexpr size_t kFewKeysMax = 16;
+
+// A client that has blocked keeps queues out of its bundles for this many commands.
+constexpr uint64_t kCommandsAfterBlocking = 16;
 constexpr size_t kStreamsPerPollMax = 1'024;
 
 std::string pool_name(const KeyWait& waiter, const Consistency& levels) {
@@ -235,6 +238,10 @@ Step BlockingPlan::block(BlockingAnswer answer) {
     answer.timeout_ms = std::max<int64_t>(answer.timeout_ms - waited_ms, 1);
   }
   first_.enter(State::blocked);
+  // Others may wait for this queue too. A pop that is bundled with a push to it would be returned,
+  // and so get its place in their order a round trip late.
+  uint64_t& contended_until = session_.pipeline.contended_until;
+  contended_until = std::max(contended_until, session_.next_command() + kCommandsAfterBlocking);
   waits_.block(session_, std::move(first_), answer);
   session_.blocked().muted = is_muted_;
   return step::Block{};

@@ -1,7 +1,6 @@
 // The planner divides each pipeline of pipelines.txt into the steps that the file names.
 #include <algorithm>
 #include <catch2/catch.hpp>
-#include <filesystem>
 #include <fstream>
 #include <set>
 #include <sstream>
@@ -197,7 +196,7 @@ class Connection final : public RouteProbe {
 TEST_CASE("planner: each pipeline has its steps, and each route has a pipeline", "[server]") {
   const command::CommandTable table(command_families());
   const FactTable facts(table);
-  std::ifstream file(std::filesystem::path(__FILE__).replace_filename("pipelines.txt"));
+  std::ifstream file(QUORIS_PIPELINES);
   REQUIRE(file);
   std::set<std::string, std::less<>>
       shown;  // the routes whose block has a pipeline that takes them
