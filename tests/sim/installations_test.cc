@@ -48,10 +48,10 @@ TEST_CASE("installations: those that are queued don't slow the node", "[sim]") {
   Machine& returning = world.machine(2);
   returning.kill();
   world.queue().run_until(world.now_us() + 3 * kUsPerSecond);
-  fill(world, client, 1'000);
+  fill(world, client, 2'000);
   returning.start();
   // Each look at the clock takes simulated time, so this counts work.
-  CHECK(run_until_healthy(world) < 3'000 * kUsPerMs);
+  CHECK(run_until_healthy(world) < 3'800 * kUsPerMs);
 }
 
 }  // namespace

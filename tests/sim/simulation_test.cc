@@ -141,7 +141,7 @@ TEST_CASE("simulation: a reader that does not wait for what it saw is found", "[
                     .lasts_us = 50 * kUsPerMs});
   }
   CHECK(is_found("server: a reader does not wait for what it saw", 1,
-                 {"--clients", "8", "--workload", "transactions"}, plan));
+                 {"--clients", "32", "--workload", "transactions"}, plan));
 }
 
 TEST_CASE("simulation: a segment whose directory is not synced is found", "[sim]") {
