@@ -115,9 +115,15 @@ void ClusterTime::begin(const std::optional<Median>& walls, const std::optional<
 }
 
 void ClusterTime::compromise(const Median& walls, bool has_all_clocks, Moment now) {
-  if (!walls.has_loose_majority) return compromise_due_us_.reset();
+  const bool has_fresh_samples = now.monotonic_us < recheck_until_us_;
+  if (!walls.has_loose_majority) {
+    if (!has_fresh_samples) compromise_due_us_.reset();
+    return;
+  }
   if (!compromise_due_us_) compromise_due_us_ = now.monotonic_us + kCompromiseWaitUs;
   if (!has_all_clocks && now.monotonic_us < *compromise_due_us_) return;
+  // A clock may have been corrected since its sample.
+  if (!has_fresh_samples) return recheck(now.monotonic_us);
   began_with_compromise_ = true;
   set(walls.offset_us, now);
 }

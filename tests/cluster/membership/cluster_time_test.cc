@@ -108,6 +108,9 @@ TEST_CASE("cluster time: clocks that are seconds apart start it at their median"
   keeper.hear(0, 3'000'000, std::nullopt);
   CHECK_FALSE(keeper.time.is_known());
   keeper.hear(1, 1'000'000, std::nullopt);
+  CHECK_FALSE(keeper.time.is_known());  // it samples once more
+  keeper.hear(0, 3'000'000, std::nullopt);
+  keeper.hear(1, 1'000'000, std::nullopt);
   CHECK(keeper.error_us() == 1'000'000);
 }
 
@@ -119,8 +122,19 @@ TEST_CASE("cluster time: a compromise waits for a missing clock, but not for eve
   keeper.hear(0, apart_us, std::nullopt);
   CHECK_FALSE(keeper.time.is_known());
   keeper.pass(ClusterTime::kCompromiseWaitUs / 2);
-  keeper.hear(0, apart_us, std::nullopt);
+  for (int round = 0; round < 2; ++round) keeper.hear(0, apart_us, std::nullopt);
   CHECK(keeper.time.is_known() == (apart_us <= ClusterTime::kCompromiseLimitUs));
+}
+
+TEST_CASE("cluster time: a compromise uses no clock that was corrected during its wait") {
+  Timekeeper keeper(3);
+  keeper.hear(0, 6'000'000, std::nullopt);
+  keeper.pass(ClusterTime::kCompromiseWaitUs);
+  keeper.update();
+  keeper.update();
+  CHECK_FALSE(keeper.time.is_known());
+  for (int round = 0; round < 2; ++round) keeper.hear(0, 0, std::nullopt);
+  CHECK(keeper.error_us() == 0);
 }
 
 TEST_CASE("cluster time: members that began at different medians step to one") {
