@@ -45,6 +45,9 @@ struct Notification {
     link_status = 36,
     // Asks the link's holder to store no more for a moment.
     link_hold = 48,
+    // See src/sites/replicaof/standby_order.h.
+    link_order_question = 97,
+    link_order_answer = 98,
     messages_skipped = 40,  // see message_order.h
     // Messages of the channel `subject` were dropped, or of any channel if `text` is not empty.
     messages_lost = 42,

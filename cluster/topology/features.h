@@ -30,6 +30,7 @@ enum class Feature : uint8_t {
   bundled_pops,        // blocking pops in bundles
   pipelined_watches,   // placeholders for the versions of watched keys
   delegated_commands,  // the step RunStep, and commands that the sequencer returns
+  standby_order,       // the link's holder confirms the replies of a sharded standby
 };
 
 // The version of project() in CMakeLists.txt.

@@ -30,6 +30,10 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   if (notification.kind == Kind::offsets) return sentinel.offsets.answer(notification);
   if (notification.kind == Kind::split_preview) return reports.split_preview.answer(notification);
   if (notification.kind == Kind::link_hold) return node_.replicaof.on_hold();
+  if (notification.kind == Kind::link_order_question)
+    return node_.replicaof.order().on_question(notification.text);
+  if (notification.kind == Kind::link_order_answer)
+    return node_.replicaof.order().on_answer(notification.text);
   if (notification.kind == Kind::link_status) return node_.replicaof.on_report(notification.text);
   reports.monitor.on_line(notification);
 }

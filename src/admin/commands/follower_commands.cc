@@ -204,7 +204,7 @@ void handle_sync(NodeContext& context) {
       handshake.own_dialect ? rdb::Dialect::redis : rdb::Dialect::redis_8_8);
   node.jobs.add(std::make_unique<SnapshotSender>(
       node.runtime, node.connections, node.exec.exports(), node.exec.functions(), session, dialect,
-      copy_directory(node.runtime, node.storage)));
+      copy_directory(node.runtime, node.storage), node.replicaof.make_export_pause()));
 }
 
 }  // namespace quoris::server

@@ -68,6 +68,8 @@ void dispatch_notification(Runtime& runtime, Storage& storage, Exec& exec, Share
     case Notification::Kind::client_action:
     case Notification::Kind::link_status:
     case Notification::Kind::link_hold:
+    case Notification::Kind::link_order_question:
+    case Notification::Kind::link_order_answer:
     case Notification::Kind::dismissal:
     case Notification::Kind::offsets:
     case Notification::Kind::split_preview:

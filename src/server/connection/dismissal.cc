@@ -219,7 +219,8 @@ bool Dismissal::close_if_answered(Session& session, Entry& entry) {
     session.blocked().muted = true;
     connections_.clients().unblock(session, UnblockReason::client_timeout);
   }
-  if (session.output().queue || !session.out().empty()) return false;
+  if (session.output().queue || session.output().unconfirmed || !session.out().empty())
+    return false;
   entry.awaits_delivery = may_resend(session) && !session.is_subscribed() && !session.monitor &&
                           undelivered_bytes(session) > 0;
   if (session.is_subscribed()) connections_.owner().unsubscribe(session);

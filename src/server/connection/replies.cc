@@ -281,7 +281,7 @@ void Replies::flush() {
     flush(*session);
     session->go_on_reading();
     if (session->drops_output()) connections_.clients().note_closed(*session);
-    if (session->closes_after_reply() && !session->output().queue && !session->is_dismissed) {
+    if (session->closes_after_reply() && !session->output().queue && !session->output().unconfirmed && !session->is_dismissed) {
       session->stream().close_after_write();
     }
   }
@@ -331,6 +331,10 @@ void Replies::flush(Session& session) {
     output.has_held_message = false;
   }
   output.bytes.clear();
+  if (output.shows_standby) [[unlikely]] {
+    output.shows_standby =
+        output.queue || output.delayed || !session.is_idle() || session.progress.is_paused;
+  }
   check_limit(session);
   connections_.client_memory().note(session);
 }
@@ -343,6 +347,12 @@ void Replies::send(Session& session, ByteChain&& bytes) {
     if (session.in_transaction()) bytes.splice(std::exchange(*delayed, {}));
     if (bytes.empty()) return;
   }
+  if (session.output().shows_standby || session.output().unconfirmed) [[unlikely]]
+    return hold_for_round(session, std::move(bytes));
+  write(session, std::move(bytes));
+}
+
+void Replies::write(Session& session, ByteChain&& bytes) {
   NodeStats& stats = runtime_.stats();
   stats.output_bytes += bytes.size();
   ++stats.writes;

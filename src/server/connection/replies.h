@@ -153,7 +153,21 @@ class Replies {
   void begin_reply(Session& session);
   void end_reply(Session& session);
 
-  void report_tables(TableSizes& tables) const { tables.add("log_waits", held_.size()); }
+  // --- a sharded standby's replies (unconfirmed_replies.h) ---------------------------------------
+  [[nodiscard]] bool has_unconfirmed() const { return !unconfirmed_.empty(); }
+
+  // Returns true if some of them are newer than the last round.
+  [[nodiscard]] bool needs_round() const { return needs_round_; }
+
+  // Returns the number of a round that covers all of them.
+  [[nodiscard]] uint64_t begin_round();
+  void confirm_round(uint64_t round);
+  // Answers with `error` and closes the sessions whose replies have waited so long.
+  void fail_unconfirmed(uint64_t age_ns, std::string_view error);
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("log_waits", held_.size() + unconfirmed_.size());
+  }
 
  private:
   template <class Bytes>
@@ -164,6 +178,8 @@ class Replies {
   // Ends the connection where the reply would stand. False: there is none that could notice.
   [[nodiscard]] bool cut(SlotId slot);
   void send(Session& session, ByteChain&& bytes);
+  void hold_for_round(Session& session, ByteChain&& bytes);
+  void write(Session& session, ByteChain&& bytes);
   [[nodiscard]] bool admit_reply(SlotId slot, size_t bytes);
   void report_refusal(SlotId slot, std::string_view error);
   void send_ready(Session& session);
@@ -180,6 +196,9 @@ class Replies {
   std::vector<SessionId> held_;  // those whose next reply waits for the log
   uint32_t batches_ = 0;         // counts the calls of flush_early()
   uint64_t next_part_ = 1;       // above the numbers of all queues that are gone
+  std::vector<SessionId> unconfirmed_;
+  uint64_t next_round_ = 1;
+  bool needs_round_ = false;
 };
 
 }  // namespace quoris::server

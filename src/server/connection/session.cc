@@ -273,7 +273,8 @@ uint64_t Session::number_for_others() const {
 
 size_t Session::output_memory() const {
   return output_.bytes.memory() + (output_.queue ? output_.queue->memory() : 0) +
-         (output_.delayed ? output_.delayed->memory() : 0) + stream_->pending();
+         (output_.delayed ? output_.delayed->memory() : 0) +
+         (output_.unconfirmed ? output_.unconfirmed->memory() : 0) + stream_->pending();
 }
 
 bool Session::has_progressed() {

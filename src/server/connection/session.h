@@ -33,6 +33,7 @@
 #include "server/connection/reply_queue.h"
 #include "server/connection/subscriptions.h"
 #include "server/connection/transaction.h"
+#include "server/connection/unconfirmed_replies.h"
 #include "server/connection/watched_keys.h"
 #include "server/runtime/caller.h"
 #include "store/store.h"
@@ -85,6 +86,8 @@ struct SessionOutput {
   bool awaits_resume = false;  // the session's commands wait until then too
   bool has_held_message = false;       // from Replies::hold_message() until all its output has left
   std::unique_ptr<ByteChain> delayed;  // its latest write, during Replies::delay_last_write()
+  bool shows_standby = false;          // an open command reads the data of a sharded standby
+  std::unique_ptr<UnconfirmedReplies> unconfirmed;  // what such commands have answered; null: none
 };
 
 // How many of the commands that a session's reader holds have run. Changed by CommandBatches only.

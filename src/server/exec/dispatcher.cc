@@ -39,6 +39,18 @@ namespace {
 
 namespace errors = command::errors;
 
+// Makes the reply wait for the other partitions of a sharded standby, if it may show their data.
+void note_standby_read(const Runtime& runtime, Session& session, const command::Command* command) {
+  if (command == nullptr || session.is_inner || runtime.replication() == nullptr ||
+      runtime.partitions() == 1 || session.consistency.read < Level::quorum) {
+    return;
+  }
+  if (command->has(command::readonly) || command->spec->has(command::runs_queue) ||
+      command->spec->group == command::CommandGroup::scripting) {
+    session.output().shows_standby = true;
+  }
+}
+
 // A command that took longer has made the cached time stale.
 constexpr uint64_t kStaleAfterNs = kNsPerMs;
 
@@ -202,6 +214,8 @@ bool Dispatcher::execute(const Planned& planned) {
 bool Dispatcher::run(const Planned& planned) {
   Session& session = *planned.session;
   if (session.is_follower && closes_follower(runtime_, session, planned.command)) return true;
+  if (runtime_.upstream().is_active()) [[unlikely]]
+    note_standby_read(runtime_, session, planned.command);
   if (session.open_slots() > 0 && exec_.routing() != nullptr &&
       exec_.routing()->holds_back(session, planned.command)) {
     return false;

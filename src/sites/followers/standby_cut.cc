@@ -31,8 +31,8 @@ void StandbyCut::poll() {
 void StandbyCut::on_status(const JournalAnswer& answer) {
   is_asking_ = false;
   const SourceStatus link = replicaof_.status();
-  if (is_at_point(answer) && link.replication_id == point_.id &&
-      link.applied_offset == point_.offset) {
+  if (needs_no_point(answer) || (is_at_point(answer) && link.replication_id == point_.id &&
+                                 link.applied_offset == point_.offset)) {
     return std::exchange(on_prepared_, {})(ok());
   }
   if (!answer.status.header.is_following || polls_ > kStandbyCutPollsMax) {
@@ -49,8 +49,12 @@ void StandbyCut::finish(std::span<const CutNote> /*notes*/,
 }
 
 void StandbyCut::on_final_status(const JournalAnswer& answer) {
-  if (is_at_point(answer)) return on_finished_(point_);
+  if (needs_no_point(answer) || is_at_point(answer)) return on_finished_(point_);
   on_finished_(Error{Errc::io, "the source's stream advanced while the snapshots began"});
+}
+
+bool StandbyCut::needs_no_point(const JournalAnswer& answer) const {
+  return use_ == Use::file && answer.is_done() && !answer.status.header.is_following;
 }
 
 bool StandbyCut::is_at_point(const JournalAnswer& answer) const {

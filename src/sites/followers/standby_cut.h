@@ -1,4 +1,4 @@
-// StandbyCut: the cut of a full copy in a cluster that itself follows a source.
+// StandbyCut: the cut of a full copy or an export in a cluster that itself follows a source.
 //
 // The link stops storing until all stored bytes are applied and the snapshots have begun. The cut
 // is exact if the journal still has the same end then, so correctness doesn't depend on the pause.
@@ -20,8 +20,11 @@ struct JournalAnswer;
 
 class StandbyCut final : public CopyCut {
  public:
-  StandbyCut(Timers& timers, JournalClient& journal, Replicaof& replicaof)
-      : timers_(timers), journal_(journal), replicaof_(replicaof) {}
+  // A file needs no position, so it may also be taken before the site has a stream of its source.
+  enum class Use : uint8_t { full_copy, file };
+
+  StandbyCut(Timers& timers, JournalClient& journal, Replicaof& replicaof, Use use = Use::full_copy)
+      : timers_(timers), journal_(journal), replicaof_(replicaof), use_(use) {}
 
   ~StandbyCut() override { timers_.cancel(timer_); }
 
@@ -32,11 +35,13 @@ class StandbyCut final : public CopyCut {
   void poll();
   void on_status(const JournalAnswer& answer);
   void on_final_status(const JournalAnswer& answer);
+  [[nodiscard]] bool needs_no_point(const JournalAnswer& answer) const;
   [[nodiscard]] bool is_at_point(const JournalAnswer& answer) const;
 
   Timers& timers_;
   JournalClient& journal_;
   Replicaof& replicaof_;
+  Use use_;
   std::function<void(Status)> on_prepared_;
   std::function<void(Result<CopyPoint>)> on_finished_;
   CopyPoint point_;

@@ -63,7 +63,8 @@ SnapshotExport::SnapshotExport(Runtime& runtime, Exports& exports, Sink& sink, O
       file_(kRedisVersion),
       id_(runtime.env().rng.next()),
       renewed_us_(now_us()) {
-  later(0, [this] { options_.cut ? prepare_cut() : go_on(); });
+  CopyCut* const cut = options_.cut ? options_.cut.get() : options_.pause.get();
+  later(0, [this, cut] { cut != nullptr ? prepare_cut(*cut) : go_on(); });
 }
 
 SnapshotExport::~SnapshotExport() { runtime_.env().timers.cancel(timer_); }
@@ -98,6 +99,7 @@ void SnapshotExport::end(std::string_view error) {
   error.empty() ? file_.end() : file_.fail(error);
   if (error.empty() || has_written_) sink_.write(file_.take());
   options_.cut.reset();
+  options_.pause.reset();
   resume_sequencer();
   request(Action::end, one_per_primary());
   sink_.on_end(error);
@@ -187,11 +189,20 @@ void SnapshotExport::on_begun(const Responses& responses) {
   if (options_.cut) return finish_cut(responses);
   add_catalog(file_, responses.front().answer.keys);
   sink_.add_libraries(file_);
-  go_on();
+  options_.pause ? finish_pause() : go_on();
 }
 
-void SnapshotExport::prepare_cut() {
-  options_.cut->prepare([this](Status status) {
+void SnapshotExport::finish_pause() {
+  options_.pause->finish({}, [this](Result<CopyPoint> point) {
+    later(0, [this, point = std::move(point)] {
+      options_.pause.reset();
+      point ? go_on() : end("TRYAGAIN " + point.error().message);
+    });
+  });
+}
+
+void SnapshotExport::prepare_cut(CopyCut& cut) {
+  cut.prepare([this](Status status) {
     later(0, [this, status = std::move(status)] {
       status ? go_on() : end("ERR " + status.error().message);
     });

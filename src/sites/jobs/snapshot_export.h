@@ -57,6 +57,8 @@ class SnapshotExport {
     // that the journal has yet to remove.
     std::unique_ptr<CopyCut> cut = {};
     rdb::Dialect dialect = rdb::Dialect::redis;
+    // Set for another export of a sharded standby, whose link has to pause while it begins.
+    std::unique_ptr<CopyCut> pause = {};
   };
 
   SnapshotExport(Runtime& runtime, Exports& exports, Sink& sink, Options options);
@@ -88,7 +90,8 @@ class SnapshotExport {
   void later(uint64_t delay_us, std::function<void()> what);
   [[nodiscard]] uint64_t now_us() const;
 
-  void prepare_cut();
+  void prepare_cut(CopyCut& cut);
+  void finish_pause();
   void finish_cut(const Responses& responses);
   void on_cut(const Result<CopyPoint>& point);
 

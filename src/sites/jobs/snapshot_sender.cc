@@ -29,14 +29,15 @@ void add_library_code(rdb::FileWriter& file, const script::Libraries* libraries)
 
 SnapshotSender::SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
                                const Functions& functions, Session& session, rdb::Dialect dialect,
-                               const std::string& directory)
+                               const std::string& directory, std::unique_ptr<CopyCut> pause)
     : Job(runtime, connections, session),
       functions_(functions),
       mark_(random_hex(runtime.env().rng, kMarkBytes)),
       needs_length_(!session.takes_unknown_lengths),
       file_(runtime.env().disk, directory),
       space_(runtime.env().disk, directory),
-      export_(runtime, exports, *this, {.client = session.id(), .dialect = dialect}) {}
+      export_(runtime, exports, *this,
+              {.client = session.id(), .dialect = dialect, .pause = std::move(pause)}) {}
 
 SnapshotSender::Demand SnapshotSender::demand() {
   const Session* const session = client();

@@ -31,7 +31,7 @@ class SnapshotSender final : public Job, private SnapshotExport::Sink {
 
   SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
                  const Functions& functions, Session& session, rdb::Dialect dialect,
-                 const std::string& directory);
+                 const std::string& directory, std::unique_ptr<CopyCut> pause);
 
  private:
   [[nodiscard]] Demand demand() override;

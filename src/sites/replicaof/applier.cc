@@ -82,6 +82,13 @@ void Applier::note_offset(uint64_t offset) {
   }
 }
 
+bool Applier::is_at_rest() const {
+  const auto is_uncertain = [](const Parcel& parcel) {
+    return parcel.error.starts_with("UNCERTAIN");
+  };
+  return is_pausing_ && std::ranges::none_of(parcels_, is_uncertain);
+}
+
 void Applier::open_client() {
   if (client_) return;
   InnerClient::Owner& self = *this;

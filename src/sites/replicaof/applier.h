@@ -75,6 +75,9 @@ class Applier final : private InnerClient::Owner {
   // All up to here in the source's stream is applied.
   [[nodiscard]] uint64_t offset() const { return offset_; }
 
+  // Returns true while it waits to send parcels again, and knows the outcome of each.
+  [[nodiscard]] bool is_at_rest() const;
+
   // Why it doesn't get on; empty: it does.
   [[nodiscard]] const std::string& problem() const { return problem_; }
 

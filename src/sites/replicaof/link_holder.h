@@ -60,6 +60,11 @@ class LinkHolder final : private SourceLink::Taker {
 
   [[nodiscard]] Replayer& replayer() { return *replayer_; }
 
+  // Returns true once it has read how far the partitions are.
+  [[nodiscard]] bool knows_markers() const {
+    return stage_ != Stage::opening && stage_ != Stage::reopening && replayer_->fits_map();
+  }
+
   void hold_stream();
 
   [[nodiscard]] SourceStatus status() const;

@@ -91,6 +91,7 @@ LinkPosition LinkSequencer::extend_chain(PartitionIndex partition) {
   LinkPosition& last = previous_[raw(partition)];
   const LinkPosition previous = std::max(last, known_->markers[raw(partition)].position);
   last = std::max(last, expected_.front().marker.position);
+  highest_stamp_ = std::max(highest_stamp_, last);
   return is_broken_ ? kUnreachablePosition : previous;
 }
 
@@ -227,6 +228,10 @@ LinkPosition LinkSequencer::lowest_position() const {
 
 LinkPosition LinkSequencer::highest_position() const {
   return std::ranges::max_element(known_->markers, {}, &LinkMarker::position)->position;
+}
+
+LinkPosition LinkSequencer::highest_sent() const {
+  return std::max(highest_stamp_, highest_position());
 }
 
 std::optional<LinkCheckpoint> LinkSequencer::common_checkpoint() const {

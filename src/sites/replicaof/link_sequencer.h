@@ -79,6 +79,8 @@ class LinkSequencer final : public LinkHooks {
   [[nodiscard]] bool has_loading_partition() const;
   [[nodiscard]] LinkPosition lowest_position() const;
   [[nodiscard]] LinkPosition highest_position() const;
+  // No partition is past this, even with the requests that have no answer.
+  [[nodiscard]] LinkPosition highest_sent() const;
   // Returns the newest checkpoint that all partitions have reached, if all are of one full copy.
   [[nodiscard]] std::optional<LinkCheckpoint> common_checkpoint() const;
 
@@ -113,6 +115,7 @@ class LinkSequencer final : public LinkHooks {
   uint64_t generation_;
   std::deque<Expected> expected_;
   std::vector<LinkPosition> previous_;  // by partition
+  LinkPosition highest_stamp_{};
   bool is_broken_ = false;
   unsigned joins_left_ = 0;
   std::shared_ptr<Known> known_;  // shared with requests, which may outlive the link

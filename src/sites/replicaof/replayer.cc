@@ -72,6 +72,11 @@ bool Replayer::has_passed(uint64_t offset) const {
   return sequencer_ && sequencer_->highest_position() > position_at(offset);
 }
 
+bool Replayer::has_no_hole_before(const LinkPosition& position) const {
+  return !is_streaming_ || position <= position_at(offset()) ||
+         (applier_.is_at_rest() && !has_passed(offset()));
+}
+
 bool Replayer::is_incomplete() const {
   if (!sequencer_) return parts_.runtime.is_copying_source();
   if (copy_ == FullCopyId()) return sequencer_->has_loading_partition();

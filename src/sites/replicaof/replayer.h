@@ -46,6 +46,13 @@ class Replayer {
 
   // Some partition has a command from beyond this offset.
   [[nodiscard]] bool has_passed(uint64_t offset) const;
+
+  // These two are for a cluster. No partition is past highest_sent().
+  [[nodiscard]] LinkPosition highest_sent() const { return sequencer_->highest_sent(); }
+
+  // Returns true if no partition has a write up to `position` while another lacks an earlier one.
+  // Without a stream there is nothing to wait for, so that counts too.
+  [[nodiscard]] bool has_no_hole_before(const LinkPosition& position) const;
   // A full sync has begun to replace the data, and has not finished.
   [[nodiscard]] bool is_incomplete() const;
   // The partitions may be at different offsets, and the stored stream can't align them.

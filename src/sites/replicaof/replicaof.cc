@@ -11,10 +11,12 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/formation.h"
+#include "server/connection/connections.h"
 #include "server/exec/link_gate.h"
 #include "server/stats/info_writer.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
+#include "sites/followers/standby_cut.h"
 #include "sites/replicaof/link_holder.h"
 #include "sites/replicaof/site_keys.h"
 
@@ -22,6 +24,7 @@ namespace quoris::server {
 
 Replicaof::Replicaof(const LinkParts& parts)
     : parts_(parts),
+      order_(parts.runtime, parts.connections.replies()),
       memory_(
           std::make_unique<HolderMemory>(HolderMemory{.users = users,
                                                       .loading_flag = LoadingFlag(runtime_),
@@ -68,6 +71,7 @@ void Replicaof::look() {
   const bool is_same_source = now && source_ && now->address == source_->address;
   memory_->source_time_ms = is_same_source ? status().source_time_ms : 0;
   holder_.reset();
+  order_.forget_questions();
   source_ = std::move(now);
   may_resume_ = true;
   if (!keeps_link()) {
@@ -191,6 +195,7 @@ void Replicaof::claim_if_due() {
 void Replicaof::tick() {
   look();
   update_gate();
+  order_.tick();
   if (runtime_.data_phase() == DataPhase::ready) unmark_loaded_node(runtime_, storage_);
   // The first tick precedes the recovery, and a holder made then would find no journal.
   const Durability& durability = storage_.durability();
@@ -202,6 +207,7 @@ void Replicaof::tick() {
   if (holder_ && holder_->end() != LinkHolder::End::none) {
     may_resume_ = holder_->end() == LinkHolder::End::may_resume;
     holder_.reset();
+    order_.forget_questions();
   } else if (!holder_) {
     log_start();
   }
@@ -235,6 +241,21 @@ bool Replicaof::has_commands() const { return holder_->replayer().wants_turn(); 
 
 void Replicaof::run_turn() {
   if (holder_ && has_commands()) holder_->replayer().run_turn();
+  order_.run_turn(holder_ ? ordering_replayer() : nullptr);
+}
+
+const Replayer* Replicaof::ordering_replayer() const {
+  return generation() != 0 && holder_->knows_markers() ? &holder_->replayer() : nullptr;
+}
+
+// A link that has stopped applies nothing more.
+std::unique_ptr<CopyCut> Replicaof::make_export_pause() {
+  if (generation() == 0 || runtime_.replication() == nullptr || runtime_.partitions() == 1 ||
+      status().needs_operator || QUORIS_PLANTED("server: a standby's export has holes")) {
+    return nullptr;
+  }
+  return std::make_unique<StandbyCut>(runtime_.env().timers, parts_.journal, *this,
+                                      StandbyCut::Use::file);
 }
 
 void Replicaof::hold_stream() {

@@ -28,9 +28,11 @@
 #include "sites/replicaof/link_timer.h"
 #include "sites/replicaof/loading_flag.h"
 #include "sites/replicaof/source_status.h"
+#include "sites/replicaof/standby_order.h"
 
 namespace quoris::server {
 
+class CopyCut;
 class InfoWriter;
 class LinkHolder;
 struct HolderMemory;
@@ -73,10 +75,17 @@ class Replicaof {
   // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
   void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
 
-  // There is deferred work, or a standalone node has commands of the source to run.
+  // There is deferred work, a standalone node has commands of the source to run, or a round of a
+  // sharded standby can go on.
   [[nodiscard]] bool wants_turn() const {
-    return !deferred_.empty() || (holder_ && has_commands());
+    return !deferred_.empty() || (holder_ && has_commands()) ||
+           order_.wants_turn(holder_ ? ordering_replayer() : nullptr);
   }
+
+  [[nodiscard]] StandbyOrder& order() { return order_; }
+
+  // Returns what makes an export of a sharded standby one moment of its source, or else null.
+  [[nodiscard]] std::unique_ptr<CopyCut> make_export_pause();
 
   // REQUIRES: a turn runs, but no command.
   void run_turn();
@@ -144,6 +153,7 @@ class Replicaof {
  private:
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
   [[nodiscard]] bool has_commands() const;
+  [[nodiscard]] const Replayer* ordering_replayer() const;
   [[nodiscard]] bool has_never_synced() const;
   void claim_if_due();
   void log_start();
@@ -157,6 +167,7 @@ class Replicaof {
   std::vector<std::function<void()>> deferred_;
   bool is_claiming_ = false;
   SourceReports reports_{runtime_};
+  StandbyOrder order_;
   std::unique_ptr<HolderMemory> memory_;
   std::unique_ptr<LinkHolder> holder_;
   bool has_consent_ = false;  // from set_consent(), rather than from the data

@@ -4,125 +4,19 @@
 
 #include <array>
 #include <catch2/catch.hpp>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "resp/link_frames.h"
 #include "store/link_marker.h"
 #include "tests/fails_with.h"
+#include "tests/server/cluster/following_members.h"
 #include "tests/server/cluster/inline_client.h"
 #include "tests/server/replica_source.h"
 
 namespace quoris::server::replica_test {
 namespace {
-
-constexpr size_t kHome = 1;
-constexpr uint64_t kFirstOffset = 1000;
-
-// The nodes use these connections until they are destroyed.
-struct SourcePerNode {
-  std::array<Source, 3> sources;
-};
-
-class FollowingMembers : public SourcePerNode, public ThreeMembers {
- public:
-  explicit FollowingMembers(uint16_t partitions = kPartitions,
-                            std::string_view source_kind = "-ERR")
-      : ThreeMembers(0, partitions), kind_(source_kind) {
-    for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
-    REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
-    REQUIRE(await_psync() == psync("?", -1));
-  }
-
-  static std::string psync(std::string_view id, int64_t offset) {
-    return TestClient::request_of({"PSYNC", id, std::to_string(offset)});
-  }
-
-  // Answers the handshake of the next node that connects, and returns its PSYNC.
-  std::string await_psync() {
-    const auto has_connected = [this] {
-      for (holder = 0; holder < 3; ++holder) {
-        if (sources[holder].connections > accepted_[holder]) return true;
-      }
-      return false;
-    };
-    REQUIRE(run_until(has_connected, 20'000));
-    accepted_[holder] = sources[holder].connections;
-    return sources[holder].greet(*this, kind_);
-  }
-
-  void advance_ms(uint64_t ms) { run(ms); }
-
-  void say(std::string_view bytes) { sources[holder].say(*this, bytes); }
-
-  void copy(const std::string& file) {
-    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n{}", kId, kFirstOffset, file.size(), file));
-    await_stream();
-  }
-
-  void write(std::initializer_list<std::string_view> words) {
-    stream += TestClient::request_of(words);
-    say(TestClient::request_of(words));
-  }
-
-  // Sends the commands in one piece, so that the link can batch them.
-  void write_all(const std::string& commands, int times = 1) {
-    const size_t begin = stream.size();
-    for (int i = 0; i < times; ++i) stream += commands;
-    say(stream.substr(begin));
-  }
-
-  // Ends the connection, and begins a full sync on the next one.
-  void offer_snapshot(size_t size, std::string_view id = kMark) {
-    sources[holder].hang_up();
-    await_psync();
-    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", id, kFirstOffset, size));
-  }
-
-  void fill_memory(size_t node) {
-    machine(node).host().heap_bytes = size_t{1} << 30;
-    machine(node).set("maxmemory", "10");
-  }
-
-  bool shows(size_t node, const std::string& field) {
-    return has(ask(node, {"INFO", "replication"}), field);
-  }
-
-  void await_stream() {
-    const std::string offset = fmt::format("slave_repl_offset:{}\r", kFirstOffset + stream.size());
-    REQUIRE(run_until([&] {
-      const std::string info = ask(holder, {"INFO", "replication"});
-      return has(info, offset) && has(info, "master_link_status:up");
-    }));
-  }
-
-  // The holder then stores the stream, but applies none of it.
-  ClientPause& pause_holder() {
-    ClientPause& pause = machine(holder).node().connections().client_pause();
-    pause.begin(Pause::write, machine(holder).node().runtime().now_ms() + 60'000);
-    return pause;
-  }
-
-  void await_stored() {
-    const std::string offset =
-        fmt::format("slave_stored_repl_offset:{}\r", kFirstOffset + stream.size());
-    REQUIRE(run_until([&] { return shows(holder, offset); }));
-  }
-
-  // Returns the offset from which the next node asks to continue.
-  uint64_t await_resume() {
-    const std::string request = await_psync();
-    REQUIRE(has(request, kId));
-    return std::stoull(request.substr(request.rfind('\n', request.size() - 2) + 1)) - 1;
-  }
-
-  size_t holder = kHome;
-  std::string stream;  // since the snapshot
-
- private:
-  std::string_view kind_;
-  std::array<int, 3> accepted_{};
-};
 
 // It takes several blocks of a spill file, and more parcels than the applier holds.
 std::string large_dump() {
@@ -302,12 +196,19 @@ TEST_CASE("cluster replicaof: readers never see half of a transaction", "[replic
   members.write({"SET", a, "1"});
   members.write({"SET", b, "1"});
   members.write({"EXEC"});
+  // A reply is held until the transaction is applied, so each read has a connection of its own.
+  std::deque<InlineClient> readers;
+  for (int i = 0; i < 60; ++i) {
+    readers.emplace_back(members, 0).send(fmt::format("EXISTS {} {}", a, b));
+    members.run(20);
+  }
+  members.run(1'000);
   std::string count;
-  REQUIRE(members.run_until([&] {
-    count = members.ask(0, {"EXISTS", a, b});
-    return count != ":0\r\n";
-  }));
-  CHECK(count == ":2\r\n");
+  for (InlineClient& reader : readers) {
+    count = reader.received();
+    CHECK((count == ":0" || count == ":2"));
+  }
+  CHECK(count == ":2");
 }
 
 TEST_CASE("cluster replicaof: a transaction without memory is retried as a whole", "[replica]") {
