@@ -281,7 +281,8 @@ void Replies::flush() {
     flush(*session);
     session->go_on_reading();
     if (session->drops_output()) connections_.clients().note_closed(*session);
-    if (session->closes_after_reply() && !session->output().queue && !session->output().unconfirmed && !session->is_dismissed) {
+    if (session->closes_after_reply() && !session->output().queue &&
+        !session->output().unconfirmed && !session->is_dismissed) {
       session->stream().close_after_write();
     }
   }

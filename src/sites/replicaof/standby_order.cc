@@ -53,7 +53,7 @@ void StandbyOrder::run_turn(const Replayer* replayer) {
   for (auto it = questions_.rbegin(); it != questions_.rend() && !it->awaited; ++it)
     it->awaited = sent;
   for (; can_answer(*replayer); questions_.pop_front()) {
-    const Round& round = questions_.front().round;
+    const StandbyRound& round = questions_.front().round;
     runtime_.replication()->notify(round.node,
                                    {.kind = member::Notification::Kind::link_order_answer,
                                     .subject = {},
@@ -68,10 +68,10 @@ void StandbyOrder::begin_round() {
   const std::optional<SourceSetting>& source = runtime_.upstream().source;
   if (!source || !is_in_force()) return replies_.confirm_round(number);
   QUORIS_REACHED("server: a standby's replies wait for its other partitions");
-  const Round round{.node = runtime_.cluster()->number(),
-                    .boot = runtime_.cluster()->boot(),
-                    .generation = source->generation,
-                    .number = number};
+  const StandbyRound round{.node = runtime_.cluster()->number(),
+                           .boot = runtime_.cluster()->boot(),
+                           .generation = source->generation,
+                           .number = number};
   open_ = round;
   asked_ns_ = runtime_.env().clock.monotonic_ns();
   runtime_.replication()->notify(source->holder,
@@ -91,7 +91,7 @@ void StandbyOrder::tick() {
 
 // Only the holder of the asker's generation knows all that the asker may have read.
 void StandbyOrder::on_question(std::string_view text) {
-  const std::optional<Round> round = decode_fields<Round>(text);
+  const std::optional<StandbyRound> round = decode_fields<StandbyRound>(text);
   if (round && round->generation == runtime_.upstream().generation() &&
       questions_.size() < kQuestionsMax) {
     questions_.push_back({.round = *round});
@@ -99,7 +99,7 @@ void StandbyOrder::on_question(std::string_view text) {
 }
 
 void StandbyOrder::on_answer(std::string_view text) {
-  const std::optional<Round> round = decode_fields<Round>(text);
+  const std::optional<StandbyRound> round = decode_fields<StandbyRound>(text);
   if (!round || round->boot != runtime_.cluster()->boot()) return;
   if (open_ && open_->number == round->number) open_.reset();
   replies_.confirm_round(round->number);

@@ -25,6 +25,18 @@ class Replayer;
 class Replies;
 class Runtime;
 
+// The question of a round. Its answer repeats it.
+struct StandbyRound {
+  NodeNumber node{0};
+  BootNumber boot{0};
+  uint64_t generation = 0;
+  uint64_t number = 0;
+
+  static constexpr FieldList<&StandbyRound::node, &StandbyRound::boot, &StandbyRound::generation,
+                             &StandbyRound::number>
+      kFields{};
+};
+
 class StandbyOrder {
  public:
   static constexpr size_t kQuestionsMax = 4'096;
@@ -45,19 +57,8 @@ class StandbyOrder {
   void forget_questions() { questions_.clear(); }
 
  private:
-  // The answer repeats it.
-  struct Round {
-    NodeNumber node{0};
-    BootNumber boot{0};
-    uint64_t generation = 0;
-    uint64_t number = 0;
-
-    static constexpr FieldList<&Round::node, &Round::boot, &Round::generation, &Round::number>
-        kFields{};
-  };
-
   struct Question {
-    Round round;
+    StandbyRound round;
     std::optional<LinkPosition> awaited = {};
   };
 
@@ -68,7 +69,7 @@ class StandbyOrder {
 
   Runtime& runtime_;
   Replies& replies_;
-  std::optional<Round> open_;
+  std::optional<StandbyRound> open_;
   uint64_t asked_ns_ = 0;
   bool repeats_ = false;
   std::deque<Question> questions_;
