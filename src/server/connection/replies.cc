@@ -374,7 +374,7 @@ void Replies::send_ready(Session& session) {
   if (!ready.empty()) send(session, std::move(ready));
   if (durability.gives_up() && output.queue->is_front_filled()) [[unlikely]]
     return drop_held_messages(session);
-  if (output.queue->is_cut()) [[unlikely]] {
+  if (output.queue->is_cut() && !output.unconfirmed) [[unlikely]] {
     end_delay(session);
     const bool may_lose_replies = session.stream().unsent() > 0 ||
                                   session.stream().send_queue() >= MemoryBudget::kSmallHolderBytes;

@@ -14,8 +14,10 @@ void Replies::hold_for_round(Session& session, ByteChain&& bytes) {
     held = std::make_unique<UnconfirmedReplies>();
     unconfirmed_.push_back(session.id());
   }
-  held->add(std::move(bytes), next_round_, runtime_.env().clock.monotonic_ns());
-  needs_round_ = true;
+  // Other output, such as a message, only keeps its place.
+  const bool shows_data = session.output().shows_standby;
+  held->add(std::move(bytes), shows_data ? next_round_ : 0, runtime_.env().clock.monotonic_ns());
+  needs_round_ = needs_round_ || shows_data;
 }
 
 uint64_t Replies::begin_round() {

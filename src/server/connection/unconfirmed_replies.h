@@ -15,9 +15,9 @@ namespace quoris::server {
 
 class UnconfirmedReplies {
  public:
-  // REQUIRES: rounds don't decrease.
+  // The bytes leave after all earlier ones, and not before this round is confirmed.
   void add(ByteChain&& bytes, uint64_t round, uint64_t now_ns) {
-    if (parts_.empty() || parts_.back().round != round)
+    if (parts_.empty() || parts_.back().round < round)
       parts_.push_back({.round = round, .since_ns = now_ns});
     parts_.back().bytes.splice(std::move(bytes));
   }

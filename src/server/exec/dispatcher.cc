@@ -332,6 +332,7 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
 void Dispatcher::execute_within(const Planned& planned, resp::ReplyWriter& reply) {
   if (refused(planned, reply)) return;
   Session& session = *planned.session;
+  if (runtime_.upstream().is_active()) note_standby_read(runtime_, session, planned.command);
   const Routed routed = route(session, *planned.command, planned.arguments, planned.key, reply);
   if (routed == Routed::away) return;
   QUORIS_ASSERT(routed == Routed::here);

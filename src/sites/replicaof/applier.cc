@@ -160,6 +160,7 @@ void Applier::conclude() {
   const bool has_failed = is_worth_another_try(parcel.error);
   if (has_failed && answered_ == 0) problem_ = parcel.error;
   if (has_failed || answered_ > 0) {
+    if (!has_failed && !parcel.is_probe) overtaker_ = std::max(overtaker_, parcel.marker.position);
     ++answered_;
     timer_.set(0);
     return;

@@ -78,6 +78,9 @@ class Applier final : private InnerClient::Owner {
   // Returns true while it waits to send parcels again, and knows the outcome of each.
   [[nodiscard]] bool is_at_rest() const;
 
+  // Returns the position of the last write that has succeeded behind a failed parcel.
+  [[nodiscard]] const LinkPosition& overtaker() const { return overtaker_; }
+
   // Why it doesn't get on; empty: it does.
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
@@ -118,6 +121,7 @@ class Applier final : private InnerClient::Owner {
   uint64_t gathered_offset_ = 0;
   unsigned unbatched_left_ = 0;  // so many writes may still follow a transaction to the sequencer
   uint64_t offset_ = 0;
+  LinkPosition overtaker_{};
   std::string problem_;
   uint64_t pause_us_ = 0;  // before the next try
   bool is_pausing_ = false;

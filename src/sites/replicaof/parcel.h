@@ -31,7 +31,8 @@ struct Parcel {
   bool spans_slots = false;  // so it may go to the sequencer
   std::string batch{};       // the request for which `bytes` is a placeholder (write_batcher.h)
   uint32_t batched_writes = 0;
-  bool is_part = false;  // of a large value, so it must not take effect after a failed parcel
+  bool is_part = false;   // of a large value, so it must not take effect after a failed parcel
+  bool is_probe = false;  // it only moves the markers
 
   [[nodiscard]] size_t size() const { return bytes.size() + batch.size(); }
 

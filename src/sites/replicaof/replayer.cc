@@ -73,8 +73,9 @@ bool Replayer::has_passed(uint64_t offset) const {
 }
 
 bool Replayer::has_no_hole_before(const LinkPosition& position) const {
-  return !is_streaming_ || position <= position_at(offset()) ||
-         (applier_.is_at_rest() && !has_passed(offset()));
+  const LinkPosition applied = position_at(offset());
+  return !is_streaming_ || position <= applied ||
+         (applier_.is_at_rest() && std::max(replayed_until_, applier_.overtaker()) <= applied);
 }
 
 bool Replayer::is_incomplete() const {
@@ -134,7 +135,7 @@ void Replayer::adopt(const FullCopyId& copy, const LinkCheckpoint& start) {
 
 // DBSIZE reaches every partition and changes no key: it moves their markers, and fetches them.
 void Replayer::add_probe(const LinkMarker& marker) {
-  Parcel parcel{.end_offset = played_, .marker = marker};
+  Parcel parcel{.end_offset = played_, .marker = marker, .is_probe = true};
   parcel.add(std::array<std::string_view, 1>{"DBSIZE"});
   applier_.add(std::move(parcel));
 }

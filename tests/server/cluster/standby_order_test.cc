@@ -30,7 +30,8 @@ TEST_CASE("standby order: a reply waits for the earlier writes of other partitio
   fails_with("server: a standby's reader sees a later write first");
   StandbyWithHole members;
   InlineClient reader(members, GENERATE(size_t{0}, kHome));
-  const std::string read = GENERATE("EXISTS {}", "MULTI;EXISTS {};EXEC");
+  const std::string read =
+      GENERATE("EXISTS {}", "MULTI;EXISTS {};EXEC", "CONSISTENCY ALL EXISTS {}");
   CHECK(reader.ask(fmt::format(fmt::runtime(read), members.pointer) + ";PING", 300).empty());
   members.make_room();
   members.run(1'500);
@@ -46,6 +47,16 @@ TEST_CASE("standby order: a lasting hole fails reads at QUORUM, and no other com
   CHECK(reader.ask("EXISTS " + members.pointer, 3'000).starts_with("-TRYAGAIN some partitions"));
   InlineClient relaxed(members, 0);
   CHECK(relaxed.ask("CONSISTENCY ONE;EXISTS " + members.pointer) == "+OK :0");
+}
+
+TEST_CASE("standby order: a full standby without a hole stays readable", "[replica]") {
+  FollowingMembers members;
+  const std::string key = members.key_led_by(0);
+  members.copy(dump({{key, "1"}}));
+  members.fill_memory(2);
+  members.write({"SET", members.key_led_by(2), "refused"});
+  members.run(5'000);  // checkpoints pass the refused write in other partitions
+  CHECK(InlineClient(members, 0).ask("EXISTS " + key, 500) == ":1");
 }
 
 TEST_CASE("standby order: the next holder and a promotion release held replies", "[replica]") {
