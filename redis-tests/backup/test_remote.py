@@ -133,7 +133,7 @@ class Remote(RemoteTest):
 
     def test_format_16_is_opened(self):
         """The node and the backup directory from which the sample of layout 2 was uploaded."""
-        with tarfile.open(os.path.join(FOLDER, "format16-backups.tar.xz")) as archive:
+        with tarfile.open(os.path.join(FOLDER, "backups-0.8.0.tar.xz")) as archive:
             archive.extractall(self.folder)
         node = start_quoris("--data-dir", str(self.folder / "data"))
         self.addCleanup(node.stop)
