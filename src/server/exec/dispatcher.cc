@@ -40,15 +40,13 @@ namespace {
 namespace errors = command::errors;
 
 // Makes the reply wait for the other partitions of a sharded standby, if it may show their data.
-void note_standby_read(const Runtime& runtime, Session& session, const command::Command* command) {
-  if (command == nullptr || session.is_inner || runtime.replication() == nullptr ||
-      runtime.partitions() == 1 || session.consistency.read < Level::quorum) {
+void note_standby_read(const Runtime& runtime, Session& session, const command::Command& command) {
+  if (session.is_inner || runtime.partitions() == 1 || session.consistency.read < Level::quorum)
     return;
-  }
-  if (command->has(command::readonly) || command->spec->has(command::runs_queue) ||
-      command->spec->group == command::CommandGroup::scripting) {
+  const bool runs_script =
+      command.spec->group == command::CommandGroup::scripting && command::takes_keys(command);
+  if (command.has(command::readonly) || command.spec->has(command::runs_queue) || runs_script)
     session.output().shows_standby = true;
-  }
 }
 
 // A command that took longer has made the cached time stale.
@@ -214,8 +212,6 @@ bool Dispatcher::execute(const Planned& planned) {
 bool Dispatcher::run(const Planned& planned) {
   Session& session = *planned.session;
   if (session.is_follower && closes_follower(runtime_, session, planned.command)) return true;
-  if (runtime_.upstream().is_active()) [[unlikely]]
-    note_standby_read(runtime_, session, planned.command);
   if (session.open_slots() > 0 && exec_.routing() != nullptr &&
       exec_.routing()->holds_back(session, planned.command)) {
     return false;
@@ -283,6 +279,8 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
   CommandRouter* const routing = exec_.routing();
   if (routing == nullptr) [[likely]]
     return Routed::here;
+  if (runtime_.upstream().is_active()) [[unlikely]]
+    note_standby_read(runtime_, session, command);
   const CommandNameScope name_scope(command.full_name.c_str());
   arguments = in_own_name(command, arguments);
   const uint64_t errors_before = reply.errors();
@@ -332,7 +330,6 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
 void Dispatcher::execute_within(const Planned& planned, resp::ReplyWriter& reply) {
   if (refused(planned, reply)) return;
   Session& session = *planned.session;
-  if (runtime_.upstream().is_active()) note_standby_read(runtime_, session, planned.command);
   const Routed routed = route(session, *planned.command, planned.arguments, planned.key, reply);
   if (routed == Routed::away) return;
   QUORIS_ASSERT(routed == Routed::here);

@@ -31,7 +31,8 @@ TEST_CASE("standby order: a reply waits for the earlier writes of other partitio
   StandbyWithHole members;
   InlineClient reader(members, GENERATE(size_t{0}, kHome));
   const std::string read =
-      GENERATE("EXISTS {}", "MULTI;EXISTS {};EXEC", "CONSISTENCY ALL EXISTS {}");
+      GENERATE("EXISTS {}", "MULTI;EXISTS {};EXEC", "CONSISTENCY ALL EXISTS {}",
+               "EVAL \"return redis.call('EXISTS', KEYS[1])\" 1 {}");
   CHECK(reader.ask(fmt::format(fmt::runtime(read), members.pointer) + ";PING", 300).empty());
   members.make_room();
   members.run(1'500);
@@ -44,6 +45,8 @@ TEST_CASE("standby order: a lasting hole fails reads at QUORUM, and no other com
   StandbyWithHole members;
   InlineClient reader(members, 0);
   CHECK(reader.ask("PING") == "+PONG");
+  CHECK(reader.ask("EXISTS").starts_with("-ERR wrong number"));
+  CHECK(reader.ask("SCRIPT LOAD return", 700).starts_with("$40"));
   CHECK(reader.ask("EXISTS " + members.pointer, 3'000).starts_with("-TRYAGAIN some partitions"));
   InlineClient relaxed(members, 0);
   CHECK(relaxed.ask("CONSISTENCY ONE;EXISTS " + members.pointer) == "+OK :0");
